@@ -603,9 +603,11 @@ impl SeriesLayout<'_> {
             canvas.marker(position, Marker::Circle, dot, 2.3);
         }
         // A CI that leaves the axis is faint: it would be the longest line, but is the least
-        // informative.
+        // informative. It must still show on a bar.
         let style = if point.ci_bounds().all(|end| y_scale.contains(end)) {
             line(solid, 1.8)
+        } else if self.bar_width.is_some() {
+            line(Paint::from(Role::Ink).faint(0.6), 1.0)
         } else {
             line(solid.faint(0.35), 1.0)
         };

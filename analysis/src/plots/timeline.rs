@@ -15,7 +15,7 @@ use super::time::{
     rate_curve,
 };
 use super::{Colour, Heading, Latency, Mark, MarkKind, Plot};
-use crate::lists::text_if;
+use crate::lists::{capitalized, text_if};
 use crate::number::all_digits;
 
 /// The height of a panel, in pixels.
@@ -30,6 +30,9 @@ const RESOLUTION_S: f64 = 0.1;
 /// Says why a curve of a percentile lacks points.
 pub(crate) const OUTAGE_NOTE: &str = "A percentile is left out where an outage has already lasted longer than its value, \
     because it omits the operations that are still waiting.";
+
+/// Says why a curve has a gap although no point is missing.
+pub(crate) const BREAK_NOTE: &str = "a line breaks where it would cross an event";
 
 /// The data for the plot of a run over time.
 #[derive(Clone, Debug, Default)]
@@ -104,6 +107,8 @@ pub(crate) struct Curves {
     pub(crate) timeouts_s: Vec<Vec<f64>>,
     /// Whether [`OUTAGE_NOTE`] applies.
     pub(crate) omits_outage: bool,
+    /// Whether [`BREAK_NOTE`] applies.
+    pub(crate) breaks_at_event: bool,
     unit: &'static str,
 }
 
@@ -149,8 +154,10 @@ impl TimelinePlot {
             .into_iter()
             .map(|curve| (curve.line, curve.timeouts_s));
         let (lines, timeouts_s): (Vec<Segments>, _) = parts.unzip();
+        let split = split_at_faults(&lines, &self.marks);
         Curves {
-            lines: split_at_faults(&lines, &self.marks),
+            breaks_at_event: split != lines,
+            lines: split,
             timeouts_s,
             omits_outage,
             unit: if quantity == Quantity::Throughput {
@@ -303,6 +310,9 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
     let mut caption = caption(input, &marks, bucket_s, has_timeouts);
     if curves.iter().any(|curves| curves.omits_outage) {
         caption.push(OUTAGE_NOTE.to_owned());
+    }
+    if curves.iter().any(|curves| curves.breaks_at_event) {
+        caption.push(capitalized(BREAK_NOTE) + ".");
     }
     let alt = if custom.is_standalone {
         format!("{}.{}", input.heading.title, marks.alt())

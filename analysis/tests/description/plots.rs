@@ -5,7 +5,8 @@ use std::fs;
 use telegraft_analysis::report::query::PlotLayout;
 
 use super::{Experiment, WORLD};
-use crate::query::{points, query, texts};
+use crate::committed;
+use crate::query::{filtered, points, query, texts};
 
 const LONG_NAMES: &str = "label,p99_ms
 GET /api/v2/organizations/members/permissions/history/export/all/pages/latest/summary,5
@@ -102,5 +103,20 @@ fn a_flat_plot_cuts_long_names_that_have_no_room_to_wrap() {
         drawn.iter().filter(|text| text.contains('…')).count(),
         2,
         "{drawn:?}"
+    );
+}
+
+#[test]
+fn a_timeline_says_why_its_line_breaks() {
+    let layout = PlotLayout {
+        x: "time".to_owned(),
+        y: vec!["p99".to_owned()],
+        ..PlotLayout::default()
+    };
+    let selection = filtered(&committed("growth"), "workload=log-1m");
+    let drawn = texts(&selection, &layout).join(" ");
+    assert!(
+        drawn.contains("a line breaks where it would cross an event"),
+        "{drawn}"
     );
 }

@@ -194,6 +194,6 @@ fn the_finding_on_a_minority_names_only_what_ran() {
     let places = paper(&committed("places"))("places-answer");
     assert_has(
         &places,
-        &["In the worst of these 2 cases, with one slow disk, the median"],
+        &["In the worst of these 2 cases, with a distant minority of replicas, the median"],
     );
 }

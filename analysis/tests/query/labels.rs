@@ -29,7 +29,7 @@ fn tables_and_plots_name_their_operation_and_filters() {
             "all operations; workload=write-heavy",
             "write-heavy workload; 64 clients; all operations",
         ),
-        ("op=read replicas=1,3", "op=read; replicas=1,3", "op=read"),
+        ("op=read replicas=1,3", "op=read; replicas=1,3", "; reads"),
     ] {
         let query = filtered(&data("well"), filters);
         assert!(text(&query).contains(expected), "{}", text(&query));

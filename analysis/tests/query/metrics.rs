@@ -353,10 +353,7 @@ fn the_percentiles_of_elections_are_not_called_latencies() {
 
 #[test]
 fn an_outage_after_the_loss_of_the_leader_names_the_default_election_timeout() {
-    let crash = filtered(
-        &committed("peers"),
-        "workload=failover system=telegraft",
-    );
+    let crash = filtered(&committed("peers"), "workload=failover system=telegraft");
     let timeout = "Election timeout 600–1,200 ms.";
     let text = markdown(&crash, "workload", "failover");
     assert!(text.contains(timeout), "{text}");

@@ -68,7 +68,7 @@ fn a_plot_over_time_has_the_seconds_of_the_chosen_trial() {
         assert!(
             texts(&query, &axes("time", ""))
                 .concat()
-                .contains(&format!("trial={trial}"))
+                .contains(&format!("trial {trial}"))
         );
     }
 }

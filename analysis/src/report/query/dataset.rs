@@ -281,6 +281,8 @@ pub(crate) struct SetUp {
     pub(crate) description: Description,
     /// The values of the filters that the description does not know, such as a trial.
     pub(crate) other_filters: Vec<String>,
+    /// Explanations of a plot that only a subtitle with the description has.
+    pub(crate) remarks: Vec<String>,
     /// Whether a value is a throughput, which an offered rate would fix.
     pub(crate) has_throughput: bool,
     pub(crate) cpu_limit: Option<CpuLimitNote>,

@@ -4,15 +4,16 @@ use telegraft_formats::results::PositionRow;
 
 use super::Filter;
 use super::dataset::{Annotations, Dimension, Flag, MetricInfo, Row, SetUp, label, partition};
+use super::results::OP;
 use super::selection::Selection;
 use crate::groups::metric::Metric;
 use crate::input::op::{ALL, Op};
-use crate::lists::{distinct, grouped_by, join_non_empty, up_to};
+use crate::lists::{distinct, grouped_by, join_non_empty, listed, up_to};
 use crate::report::document::doubts::BASELINE;
 use crate::report::document::text::one_line;
 use crate::report::document::{Doubt, Text};
 use crate::report::wording::description::Scope;
-use crate::report::wording::phrases::capitalized;
+use crate::report::wording::phrases::{capitalized, plural};
 use crate::report::wording::{cpu_limit, election_timeouts};
 
 /// The most rows that a note names.
@@ -72,7 +73,7 @@ impl Selection<'_> {
                 Ok(dimension) if self.is_for_report => {
                     other_filters.extend(self.common_value(dimension));
                 }
-                _ => other_filters.push(filter.to_string()),
+                _ => other_filters.push(filter_in_words(filter)),
             }
         }
         let mut run_metrics = metrics.iter().filter_map(|metric| metric.run_metric);
@@ -83,6 +84,7 @@ impl Selection<'_> {
         let cpu_limit = self.dataset.cpu_limit_note(&self.rows_with_references());
         SetUp {
             other_filters,
+            remarks: Vec::new(),
             description,
             has_throughput,
             cpu_limit: cpu_limit.filter(|_| has_latency),
@@ -195,6 +197,15 @@ impl Selection<'_> {
         }
         Some(Text::plain(sentences.join(" ")))
     }
+}
+
+/// For example `trial 2`, or `sends`.
+fn filter_in_words(filter: &Filter) -> String {
+    if filter.setting == OP {
+        let ops = filter.values.split(',');
+        return listed(ops.map(|op| plural(&Op::from(op))), "and");
+    }
+    format!("{} {}", filter.setting, filter.values)
 }
 
 /// Returns the doubts among the flags of a row's value. The `shown` dimensions name the row.

@@ -84,7 +84,10 @@ impl<'a> Picture<'a> {
         messages.extend(set_up.cpu_limit.map(CpuLimitNote::sentence));
         let essentials = annotations.essentials.join("; ");
         let described = set_up.with_selection(annotations.operation.as_ref());
-        let described = join_non_empty([described, essentials.clone()], "; ");
+        let described = join_non_empty(
+            [described, essentials.clone(), set_up.remarks.join("; ")],
+            "; ",
+        );
         let has_description = layout.subtitle.is_none() && !set_up.description.is_empty();
         let offered_load = set_up.description.offered_load(set_up.has_throughput);
         let scope = selection.scope(annotations.operation);

@@ -87,8 +87,17 @@ pub(crate) fn draw(
     // Invalid runs are drawn too, so the warnings on pooled latencies do not apply.
     let mut annotations = lines.annotate(&selection, &[]);
     annotations.set_up = selection.set_up(&metrics, &lines.named_dimensions());
-    let mut quantities = axes.panels.iter().map(|(quantity, _)| *quantity);
-    if quantities.any(|quantity| input.curves(quantity).omits_outage) {
+    let panels = axes.panels.iter();
+    let curves: Vec<_> = panels
+        .map(|(quantity, _)| input.curves(*quantity))
+        .collect();
+    if curves.iter().any(|curves| curves.breaks_at_event) {
+        annotations
+            .set_up
+            .remarks
+            .push(timeline::BREAK_NOTE.to_owned());
+    }
+    if curves.iter().any(|curves| curves.omits_outage) {
         annotations.essentials.push(OUTAGE_SUBTITLE.to_owned());
         annotations.notes.push(Text::plain(timeline::OUTAGE_NOTE));
     }
