@@ -32,7 +32,7 @@ pub(crate) const OUTAGE_NOTE: &str = "A percentile is left out where an outage h
     because it omits the operations that are still waiting.";
 
 /// Says why a curve has a gap although no point is missing.
-pub(crate) const BREAK_NOTE: &str = "a line breaks where it would cross an event";
+pub(crate) const BREAK_NOTE: &str = "a line may break at an event";
 
 /// The data for the plot of a run over time.
 #[derive(Clone, Debug, Default)]

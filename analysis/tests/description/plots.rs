@@ -115,8 +115,5 @@ fn a_timeline_says_why_its_line_breaks() {
     };
     let selection = filtered(&committed("growth"), "workload=log-1m");
     let drawn = texts(&selection, &layout).join(" ");
-    assert!(
-        drawn.contains("a line breaks where it would cross an event"),
-        "{drawn}"
-    );
+    assert!(drawn.contains("a line may break at an event"), "{drawn}");
 }

@@ -192,22 +192,25 @@ fn failure_warning(table: &RunTable, column: &Column) -> Option<String> {
     let runs = failed.iter().flat_map(|rows| rows.iter());
     let runs = runs.filter_map(|at| Some((*at, sign * column.numbers[*at]?)));
     let (worst, _) = runs.max_by(|(_, one), (_, other)| one.total_cmp(other))?;
-    let mut text = format!(
-        "Operations failed in {} of {}, so their results may mislead. In the worst run, {:?} is {}{}.",
-        failed.len(),
-        pluralize(table.configurations.len(), "configuration"),
+    let worst = format!(
+        "{:?} is {}{}",
         column.name,
         shortened(&column.texts[worst], MAX_LIST_CHARS),
         settings_clause(table, &[worst])
     );
     if column.may_have_error_bars() {
-        text += &format!(
-            " The column may hold error bars instead, so it marks no result. To decide, add {} or {}.",
+        return Some(format!(
+            "The column {:?} may hold error bars or count failed operations, so it marks no result. At its highest, {worst}. To decide, add {} or {}.",
+            column.name,
             option(Meaning::Errors, &column.name),
             option(Meaning::Ignore, &column.name)
-        );
+        ));
     }
-    Some(text)
+    Some(format!(
+        "Operations failed in {} of {}, so their results may mislead. In the worst run, {worst}.",
+        failed.len(),
+        pluralize(table.configurations.len(), "configuration"),
+    ))
 }
 
 fn failure_warnings(table: &RunTable) -> Vec<String> {

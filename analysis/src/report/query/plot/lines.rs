@@ -185,8 +185,13 @@ impl<'a> Lines<'a> {
                 annotations.marked_lines.push(nth);
             }
         }
-        if let Some(note) = selection.implied_values_note(&self.implied, &self.subjects) {
-            annotations.notes.push(note);
+        // A report's caption always has the description, which gives the values of all settings.
+        let is_described = selection.is_for_report
+            && !annotations.set_up.description.is_empty()
+            && self.implied.iter().all(|one| one.result_key().is_some());
+        if !is_described {
+            let note = selection.implied_values_note(&self.implied, &self.subjects);
+            annotations.notes.extend(note);
         }
         annotations
     }
