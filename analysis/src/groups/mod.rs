@@ -1,5 +1,5 @@
-//! The results table: a row for each configuration, with typed keys and metrics. Reports and
-//! comparisons are projections of it.
+//! The results table: a row for each configuration, with typed keys and metrics. Reports, tables
+//! and plots are projections of it. `compare` groups the runs by itself (`compare/pairs.rs`).
 //!
 //! | file | contents |
 //! |---|---|

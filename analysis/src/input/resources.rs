@@ -87,7 +87,7 @@ impl Run {
     /// Whether CPU times may be counted in ticks of 10 ms, as earlier versions did. A baseline may be
     /// such a version.
     pub(crate) fn has_cpu_ticks(&self) -> bool {
-        self.is_of_earlier_version() || self.baseline_version().is_some()
+        self.is_from_before_0_1_2() || self.baseline_version().is_some()
     }
 
     /// Removes the machines' utilization if it is only the generator's. Earlier versions
@@ -95,7 +95,7 @@ impl Run {
     pub(super) fn forget_unmeasured_hosts(&mut self) {
         let config = self.config();
         let has_count = Setting::Operations.differs_from_default(config);
-        let was_unmeasured = self.is_of_earlier_version()
+        let was_unmeasured = self.is_from_before_0_1_2()
             && config.hosts.is_some()
             && config.arrival == ArrivalModel::Closed
             && has_count;
@@ -108,7 +108,7 @@ impl Run {
     }
 
     /// Whether version 0.1.1 or an earlier one made the run. These lack `acknowledged_bytes`.
-    fn is_of_earlier_version(&self) -> bool {
+    fn is_from_before_0_1_2(&self) -> bool {
         let measures = &self.config().measures;
         measures.value(Measurement::AcknowledgedBytes).is_none()
     }

@@ -330,7 +330,7 @@ fn late_or_lost_deliveries_are_regressions() {
     };
     let prompt = delivering(1.0, 1.0);
     assert_judged(&prompt, &prompt, Judgement::Passed, "");
-    let late = "has 50× higher p50 delivery latency than before";
+    let late = "has 50 times as much p50 delivery latency as before";
     assert_judged(&prompt, &delivering(50.0, 1.0), Judgement::Regressed, late);
     let lost = "has 90 % lower delivery ratio";
     assert_judged(&prompt, &delivering(1.0, 0.1), Judgement::Regressed, lost);
@@ -487,7 +487,7 @@ fn inflate_p99<const LAST: u32>(row: &mut RunRow) {
 #[test]
 fn a_stall_in_the_baseline_hides_no_regression() {
     for (trials, expected, text) in [
-        (20, Judgement::Regressed, "× higher"),
+        (20, Judgement::Regressed, "times as much"),
         (5, Judgement::Incomplete, "excluding stalled trials"),
         (3, Judgement::Incomplete, "p99 ms: 10 times as high"),
     ] {

@@ -54,7 +54,7 @@ fn the_sentence_names_the_largest_difference() {
         (
             vec![writes.clone(), reads.clone()],
             vec![scaled_throughput(&writes, 1.5), reads.clone()],
-            "after has 1.5× higher throughput than before in write-heavy; no significant difference in read-heavy (throughput −1 to +1.1 %).",
+            "after has 1.5 times as much throughput as before in write-heavy; no significant difference in read-heavy (throughput −1 to +1.1 %).",
         ),
         (
             vec![writes.clone(), reads.clone()],
@@ -81,7 +81,7 @@ fn the_sentence_names_the_largest_difference() {
         (
             vec![chat.clone()],
             vec![slow(2.04)],
-            "after has 2× higher p50 send latency than before in chat.",
+            "after has 2 times as much p50 send latency as before in chat.",
         ),
         (
             three_workloads.to_vec(),
@@ -128,7 +128,7 @@ fn a_change_in_null_is_reported_as_possible_machine_drift() {
     );
     assert_eq!(
         alone,
-        "after has 2× higher throughput than before in write-heavy."
+        "after has 2 times as much throughput as before in write-heavy."
     );
 }
 
@@ -227,7 +227,7 @@ fn settings_and_halves_have_a_sentence_too() {
     }
     let systems = compare::by(&suite, Setting::System, NOISE).unwrap();
     let found = systems.sentence();
-    let expected = "null has 4.8× higher throughput than telegraft ×5 in write-heavy; faster in 2 other \
+    let expected = "null has 4.8 times as much throughput as telegraft ×5 in write-heavy; faster in 2 other \
                     comparisons.";
     assert_eq!(found, expected);
 
@@ -255,12 +255,15 @@ fn directory_names_are_escaped_in_every_format() {
     assert!(
         comparison
             .terminal()
-            .starts_with("*new* [31m has 2× higher")
+            .starts_with("*new* [31m has 2 times as much")
     );
     let page = dir.path().join("page.md");
     comparison.write(&page).unwrap();
     let page = fs::read_to_string(page).unwrap();
-    assert!(page.contains("\n\\*new\\* \\[31m has 2× higher"), "{page}");
+    assert!(
+        page.contains("\n\\*new\\* \\[31m has 2 times as much"),
+        "{page}"
+    );
 }
 
 #[test]

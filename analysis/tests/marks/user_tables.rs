@@ -53,11 +53,22 @@ fn saved_plot(query: &Query) -> String {
 }
 
 #[test]
+fn a_swept_failure_fraction_marks_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("mine.csv");
+    write_runs(&path, "failure_fraction", "0 0.1 0.3");
+    assert_eq!(flags(&query(&path), "throughput"), ["", "", ""]);
+}
+
+#[test]
 fn a_share_is_marked_above_one_percent_and_a_count_without_a_total_always() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("mine.csv");
     for (header, outcomes, reason) in [
         ("error_rate", "0% 1% 31%", HIGH_RATE),
+        ("error_fraction", "0 0.004 0.23", UNQUANTIFIED),
+        ("error_frac", "0 0.004 0.23", UNQUANTIFIED),
+        ("failed_share", "0 0.004 0.23", UNQUANTIFIED),
         ("failed_pct", "0 0.9 1.1", HIGH_RATE),
         ("success_rate", "1 0.99 0.98", HIGH_RATE),
         ("success %", "100 99 69", HIGH_RATE),

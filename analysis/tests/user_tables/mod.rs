@@ -57,6 +57,18 @@ fn a_column_that_counts_up_is_suggested_as_the_trial_number() {
 }
 
 #[test]
+fn a_text_that_differs_in_every_row_gets_advice_only_if_no_row_needs_it() {
+    let advice = r#"add --columns ignore=\"served_by\""#;
+    let needless = "policy,clients,tps,served_by\nrandom,8,1013,a or b\nrandom,64,4021,b or c\n\
+        nearest,8,1517,only a\nnearest,64,6113,mostly c\n";
+    let text = report(needless).unwrap();
+    assert!(text.contains(advice), "{text}");
+    let needed = "served_by,tps\nraft,1013\npaxos,4021\nzab,1517\n";
+    let text = report(needed).unwrap();
+    assert!(!text.contains("ignore="), "{text}");
+}
+
+#[test]
 fn the_advice_on_a_trial_column_precedes_the_table() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("mine.csv");

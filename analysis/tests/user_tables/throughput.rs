@@ -117,6 +117,27 @@ fn several_files_give_the_union_of_their_spans() {
 }
 
 #[test]
+fn the_warning_of_a_pause_names_the_line_where_the_second_run_begins() {
+    let dir = tempfile::tempdir().unwrap();
+    // The first requests of a run are slow, so later ones complete before them. With the second
+    // offset, those later ones start in the next minute.
+    for offset_ms in [0, 59_990] {
+        let mut text = "start,latency_ms\n".to_owned();
+        for begin_ms in [START_MS + offset_ms, START_MS + offset_ms + 3_600_000] {
+            let mut requests: Vec<(u64, u64)> = (0..300)
+                .map(|nth| (begin_ms + 10 * nth, 400_u64.saturating_sub(25 * nth).max(5)))
+                .collect();
+            requests.sort_by_key(|(start_ms, latency_ms)| start_ms + latency_ms);
+            for (start_ms, latency_ms) in requests {
+                text += &format!("{start_ms},{latency_ms}\n");
+            }
+        }
+        let warnings = messages(&write_log(dir.path(), &text, TIME));
+        assert!(warnings.contains("before line 302."), "{warnings}");
+    }
+}
+
+#[test]
 fn a_pause_of_over_a_minute_withholds_the_throughput() {
     let dir = tempfile::tempdir().unwrap();
     let paused = |from_s| log(steady(from_s, 10).rev().chain(steady(0, 10)));
@@ -126,7 +147,7 @@ fn a_pause_of_over_a_minute_withholds_the_throughput() {
     );
     let query = write_log(dir.path(), &paused(71), TIME);
     assert_eq!(throughputs(&query), "-");
-    let cause = "no request is in flight for 61 s before line 1001";
+    let cause = "no request is in flight for 61 s before line 1002";
     assert!(messages(&query).contains(cause), "{}", messages(&query));
 
     let with_slow_request = format!("{}{},70000\n", paused(90), START_MS + 5_000);

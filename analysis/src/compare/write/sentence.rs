@@ -13,7 +13,7 @@ use crate::compare::trend_rows::{TrendRow, step_towards};
 use crate::compare::trial::Statistic;
 use crate::input::op::is_pseudo_operation;
 use crate::lists::{listed, text_if};
-use crate::number::{MIN_RATIO_AS_FACTOR, percent_off, times};
+use crate::number::{change_in_words, percent_off, than_or_as};
 use crate::stats::{Estimate, MIN_TRIALS, Verdict};
 
 /// Most readers ask for throughput first. So a latency is named instead only if it changed more
@@ -695,16 +695,13 @@ impl<'a> From<&'a MetricRow> for StatisticChange<'a> {
 /// `has 10 % higher p50 send latency than before`. Without `names`, the part with `than` is left
 /// out.
 pub(super) fn predicate(change: StatisticChange<'_>, names: Option<&SideWording>) -> String {
+    let than = than_or_as(change.ratio);
     let than = match names {
-        Some(names) if names.condition.is_empty() => format!(" than {}", names.other),
-        Some(names) => format!(" {} than {}", names.condition, names.other),
+        Some(names) if names.condition.is_empty() => format!(" {than} {}", names.other),
+        Some(names) => format!(" {} {than} {}", names.condition, names.other),
         None => String::new(),
     };
-    let amount = match change.ratio {
-        MIN_RATIO_AS_FACTOR.. => format!("{}× higher", times(change.ratio)),
-        1.0.. => format!("{} % higher", percent_off(change.ratio)),
-        _ => format!("{} % lower", percent_off(change.ratio)),
-    };
+    let amount = change_in_words(change.ratio, ["lower", "higher", "much"]);
     format!("has {amount} {}{than}", metric_name(change))
 }
 

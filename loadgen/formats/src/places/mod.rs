@@ -368,7 +368,8 @@ impl Places {
     }
 
     /// Returns the replica that all clients talk to, and their round trip to it. Clients at a site
-    /// take the leader or else the nearest replica. None if the clients spread over the replicas.
+    /// take the leader or else the nearest replica. In a tie, their own site wins, and then the
+    /// leader. None if the clients spread over the replicas.
     pub fn entry(&self, targets: Targets) -> Option<(NodeId, Duration)> {
         let client_rtt = |id| {
             self.clients
@@ -376,9 +377,9 @@ impl Places {
         };
         let id = match (targets, self.clients) {
             (Targets::Leader, _) => self.leader,
-            (_, Some(_)) => self
+            (_, Some(site)) => self
                 .ids()
-                .min_by_key(|id| (client_rtt(*id), *id != self.leader))?,
+                .min_by_key(|&id| (client_rtt(id), self.site(id) != site, id != self.leader))?,
             (_, None) => return None,
         };
         Some((id, client_rtt(id)))

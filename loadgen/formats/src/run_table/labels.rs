@@ -189,6 +189,10 @@ fn label_dependent_columns(
         {
             // `Transfer/sec` is measured, also if its cells are `1.2MB`.
             column.meaning = Meaning::Label;
+            // No row needs this column, and a text that differs in every row may be measured.
+            if column.varies() && candidate.distinct_values == column.texts.len() {
+                column.basis = Basis::Guessed;
+            }
         } else if !candidate.is_text
             && column.varies()
             && is_dependent_setting(column, guessed_value_counts, has_trials)

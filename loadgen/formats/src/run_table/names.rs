@@ -104,7 +104,11 @@ const LATENCIES: &str = "latency lat response";
 const FILLERS: &str = "time in percentile pct line";
 const ERROR_COUNTS: &str = "errors errs failures fails timeouts";
 const FAILURE_WORDS: &str = "error err fail failed failure dropped";
-pub(super) const RATIO_WORDS: &str = "rate ratio pct percent percentage %";
+const RATIO_WORDS: &str = "rate ratio pct percent percentage %";
+
+/// Whole names for a share of failures. Their last words are no `RATIO_WORDS`, because a
+/// `failure_fraction` is often a setting.
+const FAILURE_SHARES: &str = "error_fraction error_frac failed_share";
 
 /// Words for what the experimenter has asked for.
 const TARGETS: &str = "target offered requested desired slo sla";
@@ -241,6 +245,11 @@ impl Words {
         self.without(&lists).is_empty()
     }
 
+    /// Whether the name is that of a share, such as `error_rate`, and not of a count or a flag.
+    pub(super) fn is_share(&self) -> bool {
+        self.has(RATIO_WORDS) || list_contains(FAILURE_SHARES, &self.0.join("_"))
+    }
+
     /// Whether a word suggests a setting.
     pub(super) fn suggests_setting(&self) -> bool {
         self.has(TARGETS) || self.has(INJECTED) || self.has(SETTING_HINTS)
@@ -356,13 +365,13 @@ impl Words {
         let other_words =
             self.without(&[FAILURE_WORDS, OPERATIONS, NUMBER_OF, "count total http per"]);
         let is_time = self.unit().is_some() && !self.has("per");
-        let is_of_operations = self.has(RATIO_WORDS) || (other_words.is_empty() && !is_time);
+        let is_of_operations = self.is_share() || (other_words.is_empty() && !is_time);
         if self.is_target_or_derived() || self.has(SETTING_HINTS) || self.has("injected simulated")
         {
             None
         } else if self.has(ERROR_COUNTS) || self.has(FAILURE_WORDS) && is_of_operations {
             Some(Meaning::Errors)
-        } else if self.has("success") && self.has(RATIO_WORDS) {
+        } else if self.has("success") && self.is_share() {
             Some(Meaning::Successes)
         } else {
             None

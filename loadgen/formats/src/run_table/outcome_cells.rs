@@ -1,7 +1,7 @@
 //! Reads what a cell says about the success of its request or run.
 
 use super::column::Column;
-use super::names::{Meaning, RATIO_WORDS, Words, is_missing, list_contains};
+use super::names::{Meaning, Words, is_missing, list_contains};
 
 const SUCCESS_WORDS: &str = "success successful ok passed valid";
 const FAILURE_WORDS: &str = "fail failed error crashed timeout";
@@ -35,7 +35,7 @@ impl Notation {
         let words = Words::split(name);
         if is_success_word(name) {
             Notation::Successes
-        } else if words.meaning() == Some(Meaning::Errors) && !words.has(RATIO_WORDS) {
+        } else if words.meaning() == Some(Meaning::Errors) && !words.is_share() {
             Notation::Errors
         } else if words.has("status code") && !name.contains(char::is_numeric) {
             Notation::Status

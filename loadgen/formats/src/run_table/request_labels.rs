@@ -5,7 +5,7 @@ use std::iter::zip;
 use super::cells::{is_number, is_too_long};
 use super::choices::Choices;
 use super::column::{Basis, Column};
-use super::names::{Meaning, RATIO_WORDS, is_missing, is_percentage};
+use super::names::{Meaning, is_missing, is_percentage};
 use super::outcome_cells::{
     Notation, OUTCOME_NAMES, Outcome, is_no_error_code, is_status_code, means_no_error,
 };
@@ -124,7 +124,7 @@ fn can_be_flag(column: &Column) -> bool {
         .texts
         .iter()
         .any(|text| Notation::Errors.read(text) == Outcome::Succeeded && !means_no_error(text));
-    !would_pool && !would_fail_a_success && !column.words().has(RATIO_WORDS)
+    !would_pool && !would_fail_a_success && !column.words().is_share()
 }
 
 /// Whether `--where` asks for a cell that `yes` or `no` would replace.

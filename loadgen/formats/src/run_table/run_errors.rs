@@ -2,7 +2,7 @@
 
 use super::RunTable;
 use super::column::{Basis, Column};
-use super::names::{Meaning, RATIO_WORDS};
+use super::names::Meaning;
 use crate::csv_reader::normal_name;
 
 /// What a column of errors or successes says about the trials of one configuration.
@@ -75,7 +75,7 @@ impl RunTable {
         let states_percent = outcome.name.contains('%')
             || words.has("pct percent percentage")
             || outcome.has_percent_cells();
-        let states_share = states_percent || words.has(RATIO_WORDS);
+        let states_share = states_percent || words.is_share();
         let exceeds = |limit: f64| outcome.numbers.iter().any(|number| *number > Some(limit));
         let full = if states_percent || exceeds(1.0) {
             100.0

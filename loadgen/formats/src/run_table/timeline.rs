@@ -1,8 +1,10 @@
 //! Collects when the requests of a log were in flight. Rows may be in any order, which changes no
 //! result, and no time of a single request is kept.
 
+use std::cmp::max_by_key;
 use std::collections::hash_map::Entry;
 use std::hash::Hash;
+use std::iter::zip;
 use std::mem::take;
 
 use rustc_hash::FxHashMap;
@@ -43,7 +45,8 @@ pub(super) struct Request {
 #[derive(Clone, Debug)]
 pub struct Pause {
     pub(super) span: Span,
-    /// The request that ends the pause.
+    /// The line at which to split the file: of the runs before and after the pause, the one that
+    /// stands later in the file begins here.
     pub next_line: Line,
 }
 
@@ -65,9 +68,10 @@ pub(super) struct FileTimes {
     pub(super) step_s: u64,
 }
 
-/// The requests that start within the same [`MAX_IDLE_NS`], so that no pause is between them.
-struct Minute {
+/// Requests with no pause between them, such as those that start within the same [`MAX_IDLE_NS`].
+struct BusyTime {
     span: Span,
+    /// The first in the file. A log in the order of completion may have an earlier start below it.
     first_line: Line,
 }
 
@@ -75,7 +79,7 @@ struct Minute {
 struct OpenFile {
     requests: Vec<usize>,
     longest_ns: Vec<u64>,
-    minutes: FxHashMap<u64, Minute>,
+    minutes: FxHashMap<u64, BusyTime>,
     /// By row and number.
     slots: FxHashMap<(usize, u64), Span>,
     /// A slot lasts 2 to the power of this many seconds.
@@ -127,9 +131,6 @@ impl Timeline {
         match file.minutes.entry(span.start_ns / MAX_IDLE_NS) {
             Entry::Occupied(entry) => {
                 let minute = entry.into_mut();
-                if span.start_ns < minute.span.start_ns {
-                    minute.first_line = line.clone();
-                }
                 minute.span = minute.span.hull(span);
             }
             Entry::Vacant(entry) => {
@@ -138,7 +139,7 @@ impl Timeline {
                     return Err(Refusal::TooManyMinutes(MAX_MINUTES, line.clone()));
                 }
                 let first_line = line.clone();
-                entry.insert(Minute { span, first_line });
+                entry.insert(BusyTime { span, first_line });
             }
         }
         Ok(())
@@ -229,25 +230,37 @@ fn by_row<T>(items: impl Iterator<Item = (usize, T)>) -> Vec<Vec<T>> {
     rows
 }
 
-fn pauses(mut minutes: Vec<Minute>) -> Vec<Pause> {
+/// Joins the minutes that have no pause between them. The runs are in order of time.
+fn runs(mut minutes: Vec<BusyTime>) -> Vec<BusyTime> {
     minutes.sort_unstable_by_key(|minute| minute.span.start_ns);
-    let mut pauses = Vec::new();
-    let mut busy_until_ns = None;
-    for Minute { span, first_line } in minutes {
-        if let Some(idle_from_ns) = busy_until_ns
-            && span.start_ns.saturating_sub(idle_from_ns) > MAX_IDLE_NS
-        {
-            pauses.push(Pause {
-                span: Span {
-                    start_ns: idle_from_ns,
-                    end_ns: span.start_ns,
-                },
-                next_line: first_line,
-            });
+    let mut runs: Vec<BusyTime> = Vec::new();
+    for minute in minutes {
+        match runs.last_mut() {
+            Some(run) if minute.span.start_ns.saturating_sub(run.span.end_ns) <= MAX_IDLE_NS => {
+                run.span = run.span.hull(minute.span);
+                if minute.first_line.number < run.first_line.number {
+                    run.first_line = minute.first_line;
+                }
+            }
+            _ => runs.push(minute),
         }
-        busy_until_ns = busy_until_ns.max(Some(span.end_ns));
     }
-    pauses
+    runs
+}
+
+fn pauses(minutes: Vec<BusyTime>) -> Vec<Pause> {
+    let runs = runs(minutes);
+    let neighbours = zip(&runs, runs.iter().skip(1));
+    neighbours
+        .map(|(before, after)| Pause {
+            span: Span {
+                start_ns: before.span.end_ns,
+                end_ns: after.span.start_ns,
+            },
+            next_line: max_by_key(&before.first_line, &after.first_line, |line| line.number)
+                .clone(),
+        })
+        .collect()
 }
 
 fn greatest_common_divisor(mut one: u64, mut other: u64) -> u64 {

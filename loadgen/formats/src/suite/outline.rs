@@ -92,7 +92,8 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
     let total = match load_time {
         None => String::new(),
         Some(time) if time.as_secs() >= 120 => {
-            format!(": {} min of load", time.as_secs().div_ceil(60))
+            // The estimate of the total time is rounded alike, so it is never the shorter one.
+            format!(": {} min of load", (time.as_secs() + 30) / 60)
         }
         Some(time) => format!(": {} of load", rounded_duration_text(time)),
     };

@@ -507,6 +507,22 @@ fn a_send_waits_for_the_fastest_majority() {
 }
 
 #[test]
+fn a_client_takes_the_replica_at_its_own_site_in_a_tie() {
+    let text = r#"workloads = ["small"]
+placement = "one-two-three"
+leader_site = "one"
+client_site = "two"
+[round_trips]
+one = { two = "0ms", three = "0ms" }
+two = { three = "0ms" }
+"#;
+    let suite = load(text).unwrap();
+    let places = suite.resolve().unwrap()[0].places().unwrap();
+    assert_eq!(places.entry(Targets::Any), Some((2, Duration::ZERO)));
+    assert_eq!(places.entry(Targets::Leader), Some((1, Duration::ZERO)));
+}
+
+#[test]
 fn a_remote_clients_lower_bound_depends_on_its_target_and_the_read_consistency() {
     use Consistency::{Lease, Linearizable, Local};
     let places = places(
