@@ -395,19 +395,22 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
             .collect();
         let pool = |at: usize| groups[at].runs[0].pool();
         let pools_differ = similar.iter().any(|at| pool(*at) != pool(similar[0]));
+        let varies: Vec<bool> = (0..all_settings[0].len())
+            .map(|column| {
+                let first = &all_settings[0][column];
+                all_settings.iter().any(|other| other[column] != *first)
+            })
+            .collect();
         for (nth, at) in similar.iter().enumerate() {
             let mut label = String::new();
             let mut macro_label = String::new();
             for (column, (aspect, value)) in all_settings[nth].iter().enumerate() {
-                let differs = |other: &Settings| {
-                    let (_, other_value) = &other[column];
-                    other_value != value
-                };
+                let (_, first_value) = &all_settings[0][column];
                 let is_named =
                     if aspect.is(|setting| setting == Setting::Rate || setting.is_added()) {
-                        all_settings.iter().any(differs)
+                        varies[column]
                     } else {
-                        differs(&all_settings[0]) && !aspect.is_implied(groups[*at].config())
+                        value != first_value && !aspect.is_implied(groups[*at].config())
                     };
                 if is_named && !aspect.is(Setting::is_derived) {
                     label += &format!(", {}", aspect.label(groups[*at].config()));

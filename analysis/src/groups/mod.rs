@@ -10,6 +10,7 @@
 //! | `cpu.rs` | its CPU times, if their clock resolves them |
 //! | `withheld.rs` | why a cell has no value, although its raw data exist |
 //! | `differences.rs` | the settings in which two configurations differ |
+//! | `neighbours.rs` | the configurations that differ from one only in certain settings |
 //! | `metric.rs`, `pairing.rs` | what is compared, and whether two configurations differ in it |
 //! | `leading.rs` | the metric that each kind of experiment is about |
 //! | `search.rs` | the highest rate that `find-max` found for a configuration |
@@ -35,6 +36,7 @@ mod leading;
 pub(crate) mod limit;
 pub(crate) mod measurement;
 pub(crate) mod metric;
+pub(crate) mod neighbours;
 pub(crate) mod pairing;
 pub(crate) mod search;
 pub(crate) mod settings;

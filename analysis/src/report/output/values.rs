@@ -4,7 +4,7 @@
 //! The name of a macro says which number it is: `\ThreeReplicasWriteHeavyThroughput`. TeX allows
 //! only letters in names.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::fmt::Write as _;
 
 use telegraft_formats::systems::System;
@@ -40,10 +40,10 @@ PNinetyNineRatioNumerator and PNinetyNineRatioDenominator.
 
 /// Returns the content of `values.tex`; empty if there are no numbers.
 pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
-    let mut text = summary_macros(summary);
+    let mut defined = summary_macros(summary);
     let sizes = replicas::pairs(context).into_iter();
     let sizes = sizes.map(|(group, base)| (macro_prefix(group, ""), ratios(group, base)));
-    define_rows(&mut text, TableId::Replicas, sizes);
+    define_rows(&mut defined, TableId::Replicas, sizes);
     let changes = settings::pairs(context).into_iter();
     let changes = changes.map(|pair| {
         (
@@ -51,7 +51,7 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
             ratios(pair.group, pair.base),
         )
     });
-    define_rows(&mut text, TableId::Settings, changes);
+    define_rows(&mut defined, TableId::Settings, changes);
     let lower_bounds = floor::with_lower_bounds(context)
         .into_iter()
         .map(|(group, ms)| {
@@ -62,7 +62,7 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
                 vec![("Floor", floor), ("SendPFifty", p50)],
             )
         });
-    define_rows(&mut text, TableId::Floor, lower_bounds);
+    define_rows(&mut defined, TableId::Floor, lower_bounds);
     let faulty = systems::side_by_side(context, &context.select(Group::has_faults));
     let outages = faulty.into_iter().flatten().map(|group| {
         let [mut outage, _] = measurement(&group.measure(ALL, Metric::Outage));
@@ -72,33 +72,40 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
         }
         (macro_prefix(group, ""), vec![("Outage", outage)])
     });
-    define_rows(&mut text, TableId::Failover, outages);
+    define_rows(&mut defined, TableId::Failover, outages);
     let stress = stress::values(context).into_iter();
     let stress = stress.map(|(name, cell)| (format!("Stress{name}"), cell));
-    define(
-        &mut text,
+    defined.define(
         "Stress runs: counts are sums, and times in ms are those of the worst run",
         stress.collect(),
     );
     let versions = Versions::find(context).map(|versions| versions.values());
-    define(&mut text, "Before and after", versions.unwrap_or_default());
-    if text.is_empty() {
-        text
+    defined.define("Before and after", versions.unwrap_or_default());
+    if defined.text.is_empty() {
+        defined.text
     } else {
-        FILE_HEADER.to_owned() + &text
+        FILE_HEADER.to_owned() + &defined.text
     }
 }
 
-/// Appends macros below a comment. LaTeX reports the use of an unknown number as an undefined
-/// macro.
-fn define(text: &mut String, comment: &str, macros: Vec<(String, Cell)>) {
-    if !macros.is_empty() {
-        let _ = writeln!(text, "\n% {}", one_line(comment));
-    }
-    for (name, cell) in macros {
-        let command = format!("\\newcommand{{\\{name}}}");
-        if cell != Cell::Unknown && !text.contains(&command) {
-            let _ = writeln!(text, "{command}{{{}}}", cell.latex());
+/// The macros so far.
+#[derive(Debug, Default)]
+struct Macros {
+    text: String,
+    names: HashSet<String>,
+}
+
+impl Macros {
+    /// Appends macros below a comment. The first definition of a name stays. LaTeX reports the use
+    /// of an unknown number as an undefined macro.
+    fn define(&mut self, comment: &str, macros: Vec<(String, Cell)>) {
+        if !macros.is_empty() {
+            let _ = writeln!(self.text, "\n% {}", one_line(comment));
+        }
+        for (name, cell) in macros {
+            if cell != Cell::Unknown && self.names.insert(name.clone()) {
+                let _ = writeln!(self.text, "\\newcommand{{\\{name}}}{{{}}}", cell.latex());
+            }
         }
     }
 }
@@ -109,7 +116,7 @@ type Quantities = Vec<(&'static str, Cell)>;
 /// Appends the macros for the rows of a table. Among rows with the same prefix, only the last
 /// gets macros.
 fn define_rows(
-    text: &mut String,
+    defined: &mut Macros,
     table: TableId,
     rows: impl Iterator<Item = (String, Quantities)>,
 ) {
@@ -123,7 +130,7 @@ fn define_rows(
                 .map(|(suffix, cell)| (prefix.clone() + suffix, cell)),
         );
     }
-    define(text, table.title(), macros);
+    defined.define(table.title(), macros);
 }
 
 /// Returns the beginning of the names of a configuration's macros. `change` is the id of a change
@@ -156,8 +163,8 @@ fn ratios(group: &Group<'_>, base: &Group<'_>) -> Quantities {
     ]
 }
 
-fn summary_macros(summary: &Summary) -> String {
-    let mut text = String::new();
+fn summary_macros(summary: &Summary) -> Macros {
+    let mut defined = Macros::default();
     let rows = named_rows(&summary.rows);
     for (row, name) in rows.iter().zip(names(&rows)) {
         let [throughput, interval] = estimate(row.ops_per_s);
@@ -176,9 +183,9 @@ fn summary_macros(summary: &Summary) -> String {
             (format!("{name}{quantity}"), latency(*us))
         });
         let macros = macros.into_iter().chain(percentiles).collect();
-        define(&mut text, &configuration(row), macros);
+        defined.define(&configuration(row), macros);
     }
-    text
+    defined
 }
 
 /// Returns the rows that get macros. A sweep's `is_main` rows appear twice: with their settings,
@@ -418,7 +425,7 @@ mod tests {
             answers: Vec::new(),
             notes: Vec::new(),
         };
-        let text = summary_macros(&summary);
+        let text = summary_macros(&summary).text;
         assert_eq!(
             text,
             "\n% write-heavy \\end{document}\n\

@@ -1,6 +1,7 @@
 //! The design of the experiments: what was measured, and on which machines.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
+use std::iter::zip;
 
 use telegraft_formats::results::{Environment, NOTHING};
 use telegraft_formats::settings::Setting;
@@ -119,11 +120,8 @@ fn trial_order(context: &Context<'_>) -> Option<&'static str> {
     if context.data.sources.len() > 1 || first_order.len() < 2 || last_trial < 2 {
         return None;
     }
-    let position = |run: &Run| {
-        first_order
-            .iter()
-            .position(|configuration| *configuration == run.configuration())
-    };
+    let positions: HashMap<_, usize> = zip(first_order, 0..).collect();
+    let position = |run: &Run| positions.get(&run.configuration()).copied();
     let keeps_order = |pair: &[Run]| {
         let positions = position(&pair[0]).zip(position(&pair[1]));
         pair[0].config().trial != pair[1].config().trial

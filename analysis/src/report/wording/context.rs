@@ -6,7 +6,7 @@ use telegraft_formats::workload::Workload;
 use super::cells::{invalid_reason_in_words, is_excluded};
 use super::description::{Description, Scope};
 use super::phrases::main_op;
-use super::varied::{Varied, is_from_suite_with_main_config, varied};
+use super::varied::{Distinctions, Varied, compared, is_from_suite_with_main_config, varied};
 use super::{caveats, cpu_limit, load, machine, trials};
 use crate::groups::findings::{Effect, effects};
 use crate::groups::group::{Group, groups};
@@ -33,8 +33,12 @@ pub(crate) struct Context<'a> {
     pub(crate) groups: Vec<Group<'a>>,
     /// The settings with several values. The report begins with the first, if it is swept.
     pub(crate) varied: Vec<Varied>,
+    /// What tells the configurations of a sweep apart.
+    pub(crate) distinctions: Distinctions,
     /// Whether these are one system's results from a sweep of systems.
     pub(crate) is_part_of_sweep: bool,
+    /// See [`Self::is_sweep`]. The description of each configuration asks for it.
+    is_sweep: bool,
     /// Pairs of a workload's name and a load or derived setting that varies within that workload.
     varied_loads: Vec<(&'a str, Setting)>,
     /// The context of [`Data::program_data`].
@@ -54,14 +58,18 @@ impl<'a> Context<'a> {
                 }
             }
         }
+        let compared: Vec<&Group<'_>> = compared(&groups).iter().map(|at| &groups[*at]).collect();
         let mut context = Context {
             data,
+            distinctions: Distinctions::among(&compared),
             varied: varied(data, &groups),
             groups,
             is_part_of_sweep: false,
+            is_sweep: false,
             varied_loads,
             program_context: None,
         };
+        context.is_sweep = context.first_directory_is_sweep();
         if let Some(program_data) = &data.program_data {
             context.program_context = Some(Box::new(context.part(program_data)));
         }
@@ -166,6 +174,10 @@ impl<'a> Context<'a> {
 
     /// Whether the results are a sweep without a main configuration. Tables then sum them up.
     pub(crate) fn is_sweep(&self) -> bool {
+        self.is_sweep
+    }
+
+    fn first_directory_is_sweep(&self) -> bool {
         let first_directory = self.first_directory();
         let begins_sweep = |varied: &Varied, first: &Group<'_>| {
             let has_main_configuration = is_from_suite_with_main_config(self.data, first)

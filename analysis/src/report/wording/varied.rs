@@ -1,6 +1,7 @@
 //! Finds out from the configurations which settings were varied.
 
 use std::cmp::Reverse;
+use std::collections::HashMap;
 use std::iter::zip;
 
 use telegraft_formats::settings::{Setting, Topic};
@@ -9,9 +10,10 @@ use super::english;
 use crate::groups::differences::{differ_only_in_settings, share_curve};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
+use crate::groups::neighbours::FixedValues;
 use crate::input::data::Data;
 use crate::input::system::is_default;
-use crate::lists::{distinct, grouped_by_fit, join_non_empty};
+use crate::lists::{distinct, grouped_by, grouped_by_fit, join_non_empty};
 
 /// A setting is swept if at least a third of the configurations lie on its curves. A rarer one is
 /// only a secondary experiment of a larger suite.
@@ -74,10 +76,7 @@ impl Varied {
 /// directories. Within a directory, the settings of [`Topic::Subject`] lead, and those with the
 /// most values follow. The replicas are last, because nearly every suite varies them.
 pub(crate) fn varied(data: &Data, groups: &[Group<'_>]) -> Vec<Varied> {
-    let only_null = groups.iter().all(Group::is_null_system);
-    let is_compared =
-        |at: &usize| !groups[*at].is_stress() && groups[*at].is_null_system() == only_null;
-    let compared: Vec<usize> = (0..groups.len()).filter(is_compared).collect();
+    let compared = compared(groups);
     let mut settings: Vec<Varied> = Vec::new();
     for setting in Setting::ALL {
         let curves = curves(groups, &compared, setting);
@@ -193,9 +192,14 @@ fn curves(groups: &[Group<'_>], compared: &[usize], setting: Setting) -> Vec<Vec
 /// their directories. ⚠ They have the same macro name and write-up key, which the first one gets.
 pub(crate) fn first_directory_first<'c, 'a>(mut groups: Vec<&'c Group<'a>>) -> Vec<&'c Group<'a>> {
     let derived = [Setting::Fault, Setting::Variant];
-    let namesakes = grouped_by_fit(0..groups.len(), |same, at| {
+    let candidates = grouped_by(0..groups.len(), |at| FixedValues::of(groups[*at], &derived));
+    let are_namesakes = |same: &[usize], at: &usize| {
         differ_only_in_settings(groups[same[0]], groups[*at], &derived)
-    });
+    };
+    let namesakes: Vec<Vec<usize>> = candidates
+        .into_iter()
+        .flat_map(|positions| grouped_by_fit(positions, are_namesakes))
+        .collect();
     for positions in namesakes {
         let mut sorted: Vec<&Group<'_>> = positions.iter().map(|at| groups[*at]).collect();
         sorted.sort_by_key(|group| group.directory());
@@ -215,40 +219,72 @@ pub(crate) fn phrase(key: Key, group: &Group<'_>) -> String {
     }
 }
 
-/// Returns the keys that tell a group from `all` others. A workload implies its own load.
-pub(crate) fn distinguishing(group: &Group<'_>, all: &[&Group<'_>]) -> Vec<Key> {
-    let subject = [Key::Workload, Key::Of(Setting::System)];
-    let mut keys = Key::varying(all);
-    keys.retain(|key| subject.contains(key));
-    let mut similar = all.to_vec();
-    similar.retain(|other| {
-        subject
-            .iter()
-            .all(|key| key.value(other) == key.value(group))
-    });
-    [keys, Key::varying(&similar)].concat()
-}
-
 /// Names a group among `all` others.
 pub(crate) fn label_among(group: &Group<'_>, all: &[&Group<'_>]) -> String {
-    label_of_points(&[group], all, None)
+    Distinctions::among(all).label(&[group], None)
 }
 
-/// Names some points of one curve `along` a setting. They have several variants if their trial
-/// lengths differ.
-pub(crate) fn label_of_points(
-    points: &[&Group<'_>],
-    all: &[&Group<'_>],
-    along: Option<Setting>,
-) -> String {
-    let first = points[0];
-    let mut keys = distinguishing(first, all);
-    keys.retain(|key| Some(*key) != along.map(Key::Of) && key.value(first).is_some());
-    let phrases = keys.into_iter().map(|key| match key {
-        Key::Of(Setting::Variant) => {
-            distinct(points.iter().map(|point| phrase(key, point))).join(" vs ")
+/// The keys that tell some groups apart. A workload implies its own load.
+#[derive(Debug)]
+pub(crate) struct Distinctions {
+    /// The workload and the system, if they vary.
+    of_subjects: Vec<Key>,
+    /// The keys that vary within each workload and system.
+    within_subject: HashMap<[String; 2], Vec<Key>>,
+}
+
+impl Distinctions {
+    const SUBJECT: [Key; 2] = [Key::Workload, Key::Of(Setting::System)];
+
+    pub(crate) fn among(all: &[&Group<'_>]) -> Distinctions {
+        let mut of_subjects = Key::varying(all);
+        of_subjects.retain(|key| Self::SUBJECT.contains(key));
+        let subjects = grouped_by(all.iter().copied(), |group| Self::subject(group));
+        let within_subject = subjects
+            .iter()
+            .map(|similar| (Self::subject(similar[0]), Key::varying(similar)))
+            .collect();
+        Distinctions {
+            of_subjects,
+            within_subject,
         }
-        _ => phrase(key, first),
-    });
-    join_non_empty(phrases, ", ")
+    }
+
+    fn subject(group: &Group<'_>) -> [String; 2] {
+        Self::SUBJECT.map(|key| {
+            key.value(group)
+                .map(|value| value.to_string())
+                .unwrap_or_default()
+        })
+    }
+
+    /// Returns the keys that tell a group from the others.
+    pub(crate) fn keys(&self, group: &Group<'_>) -> Vec<Key> {
+        let own = self.within_subject.get(&Self::subject(group));
+        let keys = self.of_subjects.iter().chain(own.into_iter().flatten());
+        keys.copied().collect()
+    }
+
+    /// Names some points of one curve `along` a setting. They have several variants if their trial
+    /// lengths differ.
+    pub(crate) fn label(&self, points: &[&Group<'_>], along: Option<Setting>) -> String {
+        let first = points[0];
+        let mut keys = self.keys(first);
+        keys.retain(|key| Some(*key) != along.map(Key::Of) && key.value(first).is_some());
+        let phrases = keys.into_iter().map(|key| match key {
+            Key::Of(Setting::Variant) => {
+                distinct(points.iter().map(|point| phrase(key, point))).join(" vs ")
+            }
+            _ => phrase(key, first),
+        });
+        join_non_empty(phrases, ", ")
+    }
+}
+
+/// Returns the indexes of the groups that a sweep compares. Beside a cluster, `null` only provides
+/// the ceiling.
+pub(crate) fn compared(all: &[Group<'_>]) -> Vec<usize> {
+    let only_null = all.iter().all(Group::is_null_system);
+    let is_compared = |at: &usize| !all[*at].is_stress() && all[*at].is_null_system() == only_null;
+    (0..all.len()).filter(is_compared).collect()
 }

@@ -5,9 +5,9 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::AS_NEEDED;
 
-use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
+use crate::groups::neighbours::Neighbours;
 use crate::groups::pairing::difference;
 use crate::input::op::{Op, SEND};
 use crate::input::run::P50;
@@ -301,18 +301,24 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 /// Plots response time and throughput against the lower bound.
 pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let measured = with_lower_bounds(context);
+    let on_curves = VARIED.map(|(resource, settings)| {
+        let groups = measured.iter().map(|(group, _)| *group);
+        (resource, Neighbours::among(groups, settings))
+    });
     let mut curves = Vec::new();
     for (base, _) in &measured {
-        for (resource, settings) in VARIED {
-            let is_on_curve =
-                |(group, _): &&(&Group<'_>, f64)| differ_only_in_settings(group, base, settings);
-            let row = base.config();
-            let is_base = [row.rtt_us, row.sync_time_us, row.client_rtt_us] == [Some(0); 3];
-            let similar: Vec<_> = measured.iter().filter(is_on_curve).collect();
-            if !is_base || similar.len() < MIN_POINTS {
-                continue;
+        let row = base.config();
+        if [row.rtt_us, row.sync_time_us, row.client_rtt_us] != [Some(0); 3] {
+            continue;
+        }
+        for (resource, neighbours) in &on_curves {
+            let on_curve: Vec<_> = neighbours.of(base).collect();
+            if on_curve.len() >= MIN_POINTS {
+                let points = measured
+                    .iter()
+                    .filter(|(group, _)| on_curve.contains(group));
+                curves.push((*base, *resource, points.collect::<Vec<_>>()));
             }
-            curves.push((*base, resource, similar));
         }
     }
     let bases: Vec<&Group<'_>> = curves.iter().map(|(base, ..)| *base).collect();

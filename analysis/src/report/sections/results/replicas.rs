@@ -9,6 +9,7 @@ use crate::groups::differences::{differ_only_in_replicas, differ_only_in_setting
 use crate::groups::faults::{any_lost_quorum, differ_in_quorum, fault_free};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
+use crate::groups::neighbours::Neighbours;
 use crate::groups::pairing::{Difference, difference, difference_despite_quorum, in_same_trials};
 use crate::input::op::Op;
 use crate::lists::{listed, present, text_if};
@@ -388,9 +389,9 @@ fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Di
 /// Pairs each group with the one that differs only in the number of replicas and has the default
 /// number, or else the smallest one.
 pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c Group<'a>)> {
+    let sizes = Neighbours::among(&context.groups, &[Setting::Replicas]);
     let with_base = |group: &'c Group<'a>| {
-        let groups = context.groups.iter();
-        let similar = groups.filter(|other| differ_only_in_replicas(group, other));
+        let similar = sizes.of(group);
         let size = |cluster: &Group<'_>| cluster.config().replicas;
         let base =
             similar.min_by_key(|cluster| (size(cluster) != MAIN_CLUSTER_SIZE, size(cluster)))?;

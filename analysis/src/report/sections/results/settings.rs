@@ -9,6 +9,7 @@ use super::replicas::{RATIO_COLUMNS, lost_quorum_note, ratio_cells};
 use crate::groups::differences::{changed, differ_only_in_settings};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
+use crate::groups::neighbours::Neighbours;
 use crate::groups::pairing::difference;
 use crate::groups::settings::Aspect;
 use crate::input::op::Op;
@@ -41,16 +42,14 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, '
     let mut pairs = Vec::new();
     let mut may_differ: Vec<Setting> = Setting::except_system_and_replicas().collect();
     may_differ.retain(|setting| *setting != Setting::Rate);
-    for (at, group) in context.groups.iter().enumerate() {
-        if group.is_null_system() {
-            continue;
-        }
-        let nearest = context.groups[..at]
-            .iter()
-            .filter(|base| differ_only_in_settings(group, base, &may_differ))
-            .map(|base| (base, changes(group, base)))
-            .filter(|(_, changes)| (1..=MAX_CHANGES).contains(&changes.len()))
-            .min_by_key(|(_, changes)| changes.len());
+    let neighbours = Neighbours::among(&context.groups, &may_differ);
+    for group in context.select(|group| !group.is_null_system()) {
+        let nearest = (1..=MAX_CHANGES).find_map(|count| {
+            let earlier = neighbours.of(group).take_while(|base| *base != group);
+            earlier
+                .map(|base| (base, changes(group, base)))
+                .find(|(_, changes)| changes.len() == count)
+        });
         if let Some((base, changes)) = nearest {
             pairs.push(SettingChange {
                 group,
@@ -105,17 +104,14 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// The groups from which others differ only in the consistency and targets of reads.
 fn with_read_modes<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let differs_in_reads = |one: &Group<'_>, other: &Group<'_>| {
-        differ_only_in_settings(one, other, &[Setting::Consistency, Setting::Targets])
-            && !differ_only_in_settings(one, other, &[Setting::Targets])
-    };
-    let has_twin = |one: &Group<'_>| {
-        context
-            .groups
-            .iter()
-            .any(|other| differs_in_reads(one, other))
-    };
-    context.select(|group| !group.is_null_system() && has_twin(group))
+    let twins = Neighbours::among(&context.groups, &[Setting::Consistency, Setting::Targets]);
+    let mut groups = context.select(|group| !group.is_null_system());
+    groups.retain(|group| {
+        twins
+            .of(group)
+            .any(|twin| !differ_only_in_settings(group, twin, &[Setting::Targets]))
+    });
+    groups
 }
 
 /// Compares the read modes of workloads that ran with several ones.

@@ -13,7 +13,7 @@ use crate::groups::id;
 use crate::input::op::delivery;
 use crate::input::run::{P50, P99};
 use crate::input::system::system_and_replicas_label;
-use crate::lists::distinct;
+use crate::lists::{distinct, grouped_by};
 use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Doubt, Table, TableId, Text};
 use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::systems;
@@ -253,13 +253,6 @@ pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     first_directory_first(distinct(curves.chain(main_curves(context)).flatten()))
 }
 
-fn varies_within_workload(setting: Setting, groups: &[&Group<'_>]) -> bool {
-    groups.iter().any(|one| {
-        let rows = groups.iter().map(|other| other.config());
-        setting.varies(rows.filter(|other| other.workload == one.config().workload))
-    })
-}
-
 fn is_repeated_in_other_directory(group: &Group<'_>, all: &[&Group<'_>]) -> bool {
     all.iter().any(|other| {
         other.directory() != group.directory()
@@ -284,8 +277,15 @@ fn row_setting(context: &Context<'_>, group: &Group<'_>, setting: Setting) -> Ro
 pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
     let groups = groups(context);
     let main: Vec<&Group<'_>> = main_curves(context).concat();
+    let workloads = grouped_by(groups.iter().map(|group| group.config()), |row| {
+        &row.workload
+    });
     let columns: Vec<Setting> = Setting::except_system_and_replicas()
-        .filter(|setting| varies_within_workload(*setting, &groups))
+        .filter(|setting| {
+            workloads
+                .iter()
+                .any(|rows| setting.varies(rows.iter().copied()))
+        })
         .collect();
     let needs_directory = groups
         .iter()

@@ -14,7 +14,7 @@ use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::cpu_limit;
-use crate::report::wording::varied::{Varied, distinguishing, phrase};
+use crate::report::wording::varied::{Varied, phrase};
 
 /// Returns the main metric of a sweep over several keys. The setting with the fewest values has the
 /// columns.
@@ -44,8 +44,11 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
     let column_groups = grouped_by_fit(column_groups, |same_value, group| {
         value(same_value[0]) == value(group)
     });
-    let all = super::groups(context);
-    let mut keys = distinct(groups.iter().flat_map(|group| distinguishing(group, &all)));
+    let mut keys = distinct(
+        groups
+            .iter()
+            .flat_map(|group| context.distinctions.keys(group)),
+    );
     keys.retain(|key| *key != Key::Of(setting));
     let mut columns: Vec<_> = keys
         .iter()

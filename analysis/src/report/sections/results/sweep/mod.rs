@@ -27,7 +27,7 @@ use crate::report::document::{Cell, Column, ColumnKind, Table, TableId, Text};
 use crate::report::query::{QueryError, Results, TableLayout, View};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::context::Context;
-use crate::report::wording::varied::label_of_points;
+use crate::report::wording::varied::compared;
 
 /// Returns the tables of a sweep's summary.
 pub(crate) fn tables(context: &Context<'_>) -> Vec<Table> {
@@ -37,10 +37,10 @@ pub(crate) fn tables(context: &Context<'_>) -> Vec<Table> {
     tables
 }
 
-/// Returns the configurations of a sweep. Beside a cluster, `null` only provides the ceiling.
+/// Returns the configurations of a sweep.
 pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let only_null = context.groups.iter().all(Group::is_null_system);
-    context.select(|group| group.is_null_system() == only_null && !group.is_stress())
+    let indexes = compared(&context.groups).into_iter();
+    indexes.map(|at| &context.groups[at]).collect()
 }
 
 /// Returns the directories as the printed commands name them. A report stays true when its results
@@ -192,7 +192,7 @@ fn label(context: &Context<'_>, points: &[&Group<'_>], along: Option<Setting>) -
         has_several_pools,
         format!("in {}", context.source(group).name),
     );
-    join_non_empty([label_of_points(points, &groups, along), directory], ", ")
+    join_non_empty([context.distinctions.label(points, along), directory], ", ")
 }
 
 /// Names the figure of the leading metric by the main swept setting.
