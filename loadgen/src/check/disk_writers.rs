@@ -2,7 +2,8 @@
 //!
 //! The kernel counts writes by disk and by process, but not by both. The disk's count includes the
 //! file system's journal, and a process's count includes other disks. So each gives an upper bound
-//! on the writes of other programs, and the lower of the two is used.
+//! on the writes of other programs, and the lower of the two is used. Our own writes are subtracted
+//! from the disk's count.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -17,16 +18,25 @@ use crate::hosts::blocking;
 
 /// The unit of a disk's statistics, whatever its real sectors are.
 const SECTOR_BYTES: u64 = 512;
+/// The block of a file system. A disk gets whole blocks, however small a write is.
+const BLOCK_BYTES: u64 = 4096;
 /// `PF_KTHREAD` in the flags of `/proc/PID/stat`.
 const KERNEL_THREAD: u64 = 0x0020_0000;
 /// The replicas must have written a page of 4 KiB for every tenth flush. Otherwise they hardly use
 /// the disk, or they are not our descendants, as under `docker run`.
 const MIN_REPLICA_BYTES_PER_FLUSH: u64 = 4096 / 10;
 
+/// The counter of the bytes that a process has dirtied on any disk. Linux charges a whole large
+/// folio for a small write, so this can be many times what reaches the disk.
+const DIRTIED: &str = "write_bytes: ";
+/// The counter of the bytes that a process has passed to `write` calls, also on sockets.
+const PASSED: &str = "wchar: ";
+
 /// What a disk has done in some period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct DiskCounters {
     pub(crate) written_bytes: u64,
+    write_requests: u64,
     pub(crate) flushes: u64,
     flush_ms: u64,
 }
@@ -42,6 +52,7 @@ impl DiskCounters {
         };
         Some(DiskCounters {
             written_bytes: number(6)?.checked_mul(SECTOR_BYTES)?,
+            write_requests: number(4)?,
             flushes: number(15)?,
             flush_ms: number(16)?,
         })
@@ -55,6 +66,7 @@ impl DiskCounters {
     fn since(self, earlier: Self) -> Option<Self> {
         Some(DiskCounters {
             written_bytes: self.written_bytes.checked_sub(earlier.written_bytes)?,
+            write_requests: self.write_requests.checked_sub(earlier.write_requests)?,
             flushes: self.flushes.checked_sub(earlier.flushes)?,
             flush_ms: self.flush_ms.checked_sub(earlier.flush_ms)?,
         })
@@ -91,9 +103,11 @@ pub(crate) struct DiskWatch {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Reading {
     disk: DiskCounters,
-    /// The bytes that this process and its descendants have written.
+    /// The [`DIRTIED`] bytes of this process and its descendants.
     own_bytes: u64,
-    /// Those of this process alone, which include those of its ended children.
+    /// Their [`PASSED`] bytes.
+    own_passed_bytes: u64,
+    /// The [`DIRTIED`] bytes of this process alone, which include those of its ended children.
     command_bytes: u64,
 }
 
@@ -114,11 +128,12 @@ impl DiskWatch {
     }
 
     fn read(&self) -> Option<Reading> {
-        let own = self.processes.own.iter().copied();
+        let own = &self.processes.own;
         Some(Reading {
             disk: DiskCounters::read(&self.stat)?,
-            own_bytes: own.filter_map(written_bytes).sum(),
-            command_bytes: written_bytes(std::process::id())?,
+            own_bytes: io_sum(own, DIRTIED),
+            own_passed_bytes: io_sum(own, PASSED),
+            command_bytes: io_counter(std::process::id(), DIRTIED)?,
         })
     }
 
@@ -131,6 +146,7 @@ impl DiskWatch {
         Some(Reading {
             disk: last.disk.since(first.disk)?,
             own_bytes: last.own_bytes.checked_sub(first.own_bytes)?,
+            own_passed_bytes: last.own_passed_bytes.checked_sub(first.own_passed_bytes)?,
             command_bytes: last.command_bytes.checked_sub(first.command_bytes)?,
         })
     }
@@ -158,8 +174,18 @@ impl Reading {
         {
             return None;
         }
-        let not_ours = self.disk.written_bytes.saturating_sub(self.own_bytes);
+        let not_ours = self
+            .disk
+            .written_bytes
+            .saturating_sub(self.most_own_bytes());
         Some(not_ours.min(on_all_disks))
+    }
+
+    /// Returns an upper bound on our part of the disk's bytes. Each fsync writes a partly filled
+    /// block again. The requests are counted, because one flush may serve several replicas' fsyncs.
+    fn most_own_bytes(self) -> u64 {
+        let in_whole_blocks = self.own_passed_bytes + self.disk.write_requests * BLOCK_BYTES;
+        self.own_bytes.min(in_whole_blocks)
     }
 }
 
@@ -182,9 +208,9 @@ impl Processes {
         });
         let all: BTreeMap<u32, Kin> = parsed.collect();
         let own = family(std::process::id(), &all);
-        let others = all.into_keys().filter(|pid| !own.contains(pid));
+        let others = all.keys().filter(|pid| !own.contains(pid));
         Processes {
-            others_bytes: others.filter_map(written_bytes).sum(),
+            others_bytes: io_sum(others, DIRTIED),
             own,
         }
     }
@@ -229,12 +255,16 @@ fn family(root: u32, all: &BTreeMap<u32, Kin>) -> BTreeSet<u32> {
     }
 }
 
-/// Returns the bytes that a process and its ended children have written to any disk.
-fn written_bytes(pid: u32) -> Option<u64> {
+/// Returns a counter of `/proc/PID/io`. It includes the ended children of the process.
+fn io_counter(pid: u32, counter: &str) -> Option<u64> {
     let io = fs::read_to_string(format!("/proc/{pid}/io")).ok()?;
-    let mut lines = io.lines();
-    let bytes = lines.find_map(|line| line.strip_prefix("write_bytes: "))?;
+    let bytes = io.lines().find_map(|line| line.strip_prefix(counter))?;
     bytes.parse().ok()
+}
+
+fn io_sum<'p>(pids: impl IntoIterator<Item = &'p u32>, counter: &str) -> u64 {
+    let pids = pids.into_iter();
+    pids.filter_map(|pid| io_counter(*pid, counter)).sum()
 }
 
 #[cfg(test)]
@@ -249,10 +279,12 @@ mod tests {
             let growth = Reading {
                 disk: DiskCounters {
                     written_bytes: disk_bytes,
+                    write_requests: 2_000,
                     flushes: 1_000,
                     flush_ms: 500,
                 },
                 own_bytes,
+                own_passed_bytes: own_bytes,
                 command_bytes: 4096,
             };
             growth.others_bytes(on_all_disks)
@@ -264,6 +296,30 @@ mod tests {
         assert_eq!(others_bytes(300 * MB, 300 * MB, 400 * MB), Some(0));
         // Replicas in containers.
         assert_eq!(others_bytes(300 * MB, 8192, 300 * MB), None);
+    }
+
+    #[test]
+    fn large_folios_hide_no_writes_of_other_programs() {
+        // Three replicas append 4 MB in 1,300 fsyncs, which take 1,000 flushes. With the partly
+        // filled blocks, the disk gets 9 MB, and the kernel charges the replicas with 900 MB.
+        let others_bytes = |disk_bytes, on_all_disks| {
+            let growth = Reading {
+                disk: DiskCounters {
+                    written_bytes: disk_bytes,
+                    write_requests: 2_600,
+                    flushes: 1_000,
+                    flush_ms: 500,
+                },
+                own_bytes: 900 * MB,
+                own_passed_bytes: 4 * MB,
+                command_bytes: 4096,
+            };
+            growth.others_bytes(on_all_disks).unwrap()
+        };
+        assert!((290 * MB..=300 * MB).contains(&others_bytes(309 * MB, 300 * MB)));
+        // An idle machine, and a download to another disk.
+        assert_eq!(others_bytes(9 * MB, 0), 0);
+        assert_eq!(others_bytes(9 * MB, 300 * MB), 0);
     }
 
     #[test]
@@ -295,6 +351,7 @@ mod tests {
         assert_eq!(DiskCounters::parse(stat), None);
         let disk = DiskCounters::parse(&format!("{stat} 400 100\n")).unwrap();
         assert_eq!(disk.written_bytes, 1 << 20);
+        assert_eq!(disk.write_requests, 5);
         assert_eq!(disk.mean_flush_us(), Some(250.0));
     }
 }
