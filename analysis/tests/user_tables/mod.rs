@@ -65,7 +65,7 @@ fn a_text_that_differs_in_every_row_gets_advice_only_if_no_row_needs_it() {
     assert!(text.contains(advice), "{text}");
     let needed = "served_by,tps\nraft,1013\npaxos,4021\nzab,1517\n";
     let text = report(needed).unwrap();
-    assert!(!text.contains("ignore="), "{text}");
+    assert!(!text.contains(advice), "{text}");
 }
 
 #[test]
