@@ -22,7 +22,7 @@ use crate::settings::{Setting, Topic};
 use crate::systems::System;
 use crate::workload::bounds::{MAX_DURATION, MAX_SEED, MIN_DURATION};
 use crate::workload::names::check_plain;
-use crate::workload::{Arrival, Tls, Workload, counted};
+use crate::workload::{Arrival, FaultAction, Tls, Workload, counted};
 
 /// The keys of a suite's file that are neither tables nor in the table of settings.
 const KEYS: [&str; 18] = [
@@ -580,10 +580,18 @@ fn check_workload_faults(
     let has_too_few_replicas = replicas
         .iter()
         .any(|count| *count < MIN_REPLICAS_WITH_FAULTS);
-    if runs_workload && has_too_few_replicas {
-        return Err(SuiteError::Override(format!(
-            "workload {name} stops a replica: a cluster needs at least {MIN_REPLICAS_WITH_FAULTS} replicas to keep a majority"
-        )));
+    if !runs_workload || !has_too_few_replicas {
+        return Ok(());
     }
-    Ok(())
+    let mut faults = workload.faults.iter();
+    let message = if faults.all(|fault| fault.action == FaultAction::Add) {
+        format!(
+            "workload {name} adds a replica, which counts as a fault: Telegraft injects faults only into clusters of at least {MIN_REPLICAS_WITH_FAULTS} replicas"
+        )
+    } else {
+        format!(
+            "workload {name} stops a replica: a cluster needs at least {MIN_REPLICAS_WITH_FAULTS} replicas to keep a majority"
+        )
+    };
+    Err(SuiteError::Override(message))
 }

@@ -55,3 +55,21 @@ fn a_wrong_fault_is_refused_with_its_cause() {
         assert!(error.contains(expected), "{faults:?}: {error}");
     }
 }
+
+#[test]
+fn a_cluster_that_is_too_small_is_refused_for_what_its_faults_do() {
+    for (fault, expected) in [
+        (
+            "at=1s,action=add",
+            "adds a replica, which counts as a fault",
+        ),
+        ("at=1s,action=replace,to=leader", "stops a replica"),
+    ] {
+        let mut overrides = Overrides::default();
+        overrides.replicas = Some(vec![1]);
+        overrides.set_faults(vec![suite::parse_fault(fault).unwrap()]);
+        let error = suite::load("chat", &overrides).unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
+        assert!(error.contains("at least 3 replicas"), "{error}");
+    }
+}
