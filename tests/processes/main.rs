@@ -28,6 +28,7 @@ mod failover;
 mod far_follower;
 mod fault_links;
 mod fault_metrics;
+mod fault_schedules;
 mod fault_tables;
 mod find_max;
 mod generators;

@@ -12,6 +12,7 @@ use telegraft_generator::driver::START_LIMIT;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::quorum::REMEDY;
 use super::targets::Link;
 use crate::launch::{Launcher, combine_faults};
 
@@ -46,6 +47,9 @@ pub enum FaultError {
         "no status poll found a leader from {0:?} until the end, so the fault at that time could not choose its target: use a longer --duration"
     )]
     NoLeader(Duration),
+    /// The fault that was scheduled for this time has no target, because no majority is left.
+    #[error("the earlier faults left no quorum, so the fault at {0:?} found no target: {REMEDY}")]
+    NoQuorum(Duration),
     /// The fault targets a follower, and none is running.
     #[error("a fault targets a follower, but no follower is running")]
     NoFollower,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use telegraft_cluster::raft::NodeId;
+use telegraft_formats::results::{PositionRow, ReplicaRole};
 use telegraft_formats::workload::{Fault, FaultAction, FaultTarget};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -44,6 +45,8 @@ pub(super) struct FaultLog {
     /// By the index in the schedule.
     faults: BTreeMap<usize, BegunFault>,
     election: Option<Election>,
+    /// The replicas that could succeed the leader, by the index of its fault.
+    candidates: BTreeMap<usize, Vec<NodeId>>,
 }
 
 /// The wait for a new leader after a fault.
@@ -73,12 +76,14 @@ impl FaultLog {
         self.faults.get_mut(&index).expect("the fault has begun")
     }
 
-    /// Times the election after a fault. `elected` completes once another replica leads.
+    /// Times the election after a fault. `elected` completes once one of the `candidates` leads.
     pub(super) fn watch_election(
         &mut self,
         fault_index: usize,
+        candidates: Vec<NodeId>,
         elected: impl Future<Output = ()> + Send + 'static,
     ) {
+        self.candidates.insert(fault_index, candidates);
         let mut watcher = JoinSet::new();
         watcher.spawn(async {
             elected.await;
@@ -104,11 +109,59 @@ impl FaultLog {
         }
     }
 
-    /// Returns the faults in the order in which they began.
-    pub(super) fn finish(mut self) -> Vec<BegunFault> {
+    /// Returns the faults in the order in which they began. The times of the `positions` count from
+    /// `from`.
+    pub(super) fn finish(mut self, positions: &[PositionRow], from: Instant) -> Vec<BegunFault> {
         self.stop_watching(None);
+        // The poll of the positions keeps its connections, so it may be the first to see the leader
+        // of a program that is slow to accept new ones.
+        for (index, candidates) in std::mem::take(&mut self.candidates) {
+            let fault = self.fault(index);
+            let polled = positions
+                .iter()
+                .filter(|row| row.role == ReplicaRole::Leader && candidates.contains(&row.replica))
+                .find_map(|row| {
+                    (from + Duration::from_millis(row.at_ms)).checked_duration_since(fault.start)
+                });
+            if let Some((watched, polled)) = fault.election.zip(polled) {
+                fault.election = Some(watched.min(polled));
+            }
+        }
         let mut faults: Vec<BegunFault> = self.faults.into_values().collect();
         faults.sort_by_key(|fault| fault.start);
         faults
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use telegraft_formats::suite::parse_fault;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn an_election_ends_with_the_first_poll_that_sees_a_candidate_lead() {
+        let leads = |at_ms, replica| PositionRow {
+            schema_version: 1,
+            run_id: "run".to_owned(),
+            at_ms,
+            replica,
+            role: ReplicaRole::Leader.into(),
+            term: 1,
+            applied_index: 0,
+            last_index: 0,
+        };
+        for (polled_ms, expected_ms) in [(3_094, 2_094), (3_350, 2_320)] {
+            let from = Instant::now();
+            let partition = parse_fault("at=1s,action=partition,to=leader").unwrap();
+            let mut log = FaultLog::default();
+            log.begin(0, partition, 1, from + partition.at);
+            let elected = tokio::time::sleep(Duration::from_millis(3_320));
+            log.watch_election(0, vec![2, 3], elected);
+            tokio::time::sleep(Duration::from_secs(5)).await;
+            let positions = [leads(0, 2), leads(1_500, 1), leads(polled_ms, 3)];
+            let faults = log.finish(&positions, from);
+            assert_eq!(faults[0].election, Some(Duration::from_millis(expected_ms)));
+        }
     }
 }

@@ -3,18 +3,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use futures_util::future::select_all;
 use telegraft_cluster::local::{LinkCut, LinkFault, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{EventKind, EventRow, PositionRow};
 use telegraft_formats::workload::{Fault, FaultAction, FaultTarget};
 use telegraft_generator::driver::Driver;
+use telegraft_generator::driver::telegraft::members::MAX_JOIN_PAUSE;
+use telegraft_generator::driver::telegraft::routes::MemberEvent;
 use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::recorder::Window;
+use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::log::{BegunFault, FaultLog, needs_election};
+use super::members::{MemberChanges, Vote};
 use super::positions::PositionPoller;
+use super::quorum::in_order;
 use super::{FaultEdge, FaultError, Injector};
 use crate::launch::{Launcher, ResourceUsage};
 
@@ -59,7 +65,7 @@ pub(crate) struct FaultTiming {
 }
 
 /// Injects the faults at their times in the window, and measures the CPU time until the window ends
-/// or the load is stopped.
+/// or the load is stopped. The `announcer` gets each change of the members.
 ///
 /// # Errors
 /// When a fault cannot be injected.
@@ -69,6 +75,7 @@ pub(crate) async fn inject(
     run_id: &str,
     faults: &[Fault],
     timing: FaultTiming,
+    announcer: mpsc::Sender<MemberEvent>,
     stop: &Stop,
 ) -> Result<Injected, FaultError> {
     let FaultTiming {
@@ -92,19 +99,12 @@ pub(crate) async fn inject(
         injector: Injector::new(cluster, run_id, window.from),
         poller,
         active: BTreeMap::new(),
-        non_voters: BTreeSet::new(),
+        changes: MemberChanges::new(announcer),
         readiness_tasks: JoinSet::new(),
         log: FaultLog::default(),
     };
     let mut notes = Vec::new();
-    // Each fault waits for a leader, so among simultaneous faults the leader's comes last.
-    let mut faults = faults.to_vec();
-    faults.sort_by_key(|fault| {
-        (
-            fault.at,
-            fault.to == FaultTarget::Leader && fault.action != FaultAction::Add,
-        )
-    });
+    let faults = in_order(faults);
     let begins =
         (0..faults.len()).map(|index| (window.from + faults[index].at, FaultEdge::Begins(index)));
     let mut edges: BTreeSet<(Instant, FaultEdge)> = begins.collect();
@@ -135,12 +135,14 @@ pub(crate) async fn inject(
         let finding = timeout_at(next_end.unwrap_or(deadline), injection.target(fault.to));
         let target = match stop.unless_stopped(finding).await {
             None => break,
-            Some(Ok(target)) => target?,
-            Some(Err(_timed_out)) => {
-                let retry_at = next_end.ok_or(FaultError::NoLeader(fault.at))?;
-                edges.insert((retry_at, edge));
+            Some(Ok(Some(target))) => target,
+            Some(Err(_timed_out)) if next_end.is_some() => {
+                edges.extend(next_end.map(|retry_at| (retry_at, edge)));
                 continue;
             }
+            Some(_) if injection.has_lost_quorum() => return Err(FaultError::NoQuorum(fault.at)),
+            Some(Ok(None)) => return Err(FaultError::NoFollower),
+            Some(Err(_timed_out)) => return Err(FaultError::NoLeader(fault.at)),
         };
         if fault.action == FaultAction::Restart {
             let ids = [target];
@@ -187,6 +189,7 @@ pub(crate) async fn inject(
             injection.end(index).await?;
         }
     }
+    injection.record_finished_tasks();
     let members = injection.members();
     let ids = members.iter().map(|member| member.id);
     Ok(Injected {
@@ -197,7 +200,7 @@ pub(crate) async fn inject(
         faults: if is_maintenance(&faults) {
             Vec::new()
         } else {
-            injection.log.finish()
+            injection.log.finish(&positions, window.from)
         },
         positions,
         notes,
@@ -222,10 +225,9 @@ struct Injection<'a> {
     poller: Option<PositionPoller>,
     /// The faults that have not ended, by their indexes.
     active: BTreeMap<usize, ActiveFault>,
-    /// The replicas that others have replaced, and new ones that do not vote yet.
-    non_voters: BTreeSet<NodeId>,
-    /// Each task waits until a new replica votes, or until a restarted one is ready.
-    readiness_tasks: JoinSet<ReplicaEvent>,
+    changes: MemberChanges,
+    /// Each task waits until a restarted replica is ready.
+    readiness_tasks: JoinSet<Ready>,
     log: FaultLog,
 }
 
@@ -235,10 +237,10 @@ struct ActiveFault {
     replica: NodeId,
 }
 
-struct ReplicaEvent {
-    at: Instant,
-    kind: EventKind,
+/// The moment at which a restarted replica served again.
+struct Ready {
     id: NodeId,
+    at: Instant,
 }
 
 impl Injection<'_> {
@@ -250,21 +252,25 @@ impl Injection<'_> {
         (replicas, urls)
     }
 
-    /// Polls the healthy replicas in the background until one leads.
+    /// Polls the healthy replicas in the background until one leads. Each has its own loop, so that
+    /// a slow response delays no other.
     fn watch_election(&mut self, index: usize, fault_at: Instant) {
-        let driver = self.driver;
-        let (_, urls) = self.healthy();
-        self.log.watch_election(index, async move {
-            while driver.leader(&urls).await.is_none() {
-                // Back off: a short fault causes no election, and the polls must not load the
-                // cluster.
-                sleep(POLL + fault_at.elapsed() / 50).await;
-            }
+        let (candidates, urls) = self.healthy();
+        let polls: Vec<_> = urls
+            .into_iter()
+            .map(|url| Box::pin(wait_until_leads(self.driver, url, fault_at)))
+            .collect();
+        if polls.is_empty() {
+            return;
+        }
+        let ids = candidates.iter().map(|replica| replica.id).collect();
+        self.log.watch_election(index, ids, async move {
+            select_all(polls).await;
         });
     }
 
-    /// Waits until there is a leader, and returns a replica that has `role` at that time.
-    async fn target(&mut self, role: FaultTarget) -> Result<NodeId, FaultError> {
+    /// Waits until there is a leader, and returns the voter that then has `role`, if any has.
+    async fn target(&mut self, role: FaultTarget) -> Option<NodeId> {
         let (candidates, urls) = self.healthy();
         let leader = loop {
             match self.driver.leader(&urls).await {
@@ -273,13 +279,21 @@ impl Injection<'_> {
             }
         };
         self.log.stop_watching(Some(leader));
+        self.record_finished_tasks();
         let mut ids = candidates.iter().map(|replica| replica.id);
         match role {
-            FaultTarget::Leader => Ok(leader),
-            FaultTarget::Follower => ids
-                .find(|id| *id != leader && !self.non_voters.contains(id))
-                .ok_or(FaultError::NoFollower),
+            FaultTarget::Leader => Some(leader),
+            FaultTarget::Follower => ids.find(|id| *id != leader && self.changes.is_member(*id)),
         }
+    }
+
+    /// Whether the faults have left no majority of the voters.
+    fn has_lost_quorum(&mut self) -> bool {
+        self.record_finished_tasks();
+        let voters = self.members().len() + self.changes.open_replacements();
+        let (mut healthy, _) = self.healthy();
+        healthy.retain(|replica| self.changes.is_member(replica.id));
+        healthy.len() * 2 <= voters
     }
 
     /// Begins a fault on the replica `id`. Returns `id`, or the new replica's id if the fault only
@@ -327,7 +341,6 @@ impl Injection<'_> {
             }
             FaultAction::Replace => {
                 self.injector.kill(&[id]).await?;
-                self.non_voters.insert(id);
                 let new_id = self.add(Some(id))?;
                 self.injector
                     .record_at(began, EventKind::Replace, new_id, role);
@@ -389,18 +402,12 @@ impl Injection<'_> {
         let replica = self.injector.cluster.add().map_err(FaultError::Add)?;
         let admitted = self.driver.admit(&others, &replica, replaced);
         let admitted = admitted.ok_or(FaultError::FixedMembers)?;
-        self.non_voters.insert(replica.id);
         if let Some(poller) = &mut self.poller {
             poller.add(replica.clone());
         }
-        self.readiness_tasks.spawn(async move {
-            admitted.await;
-            ReplicaEvent {
-                at: Instant::now(),
-                kind: EventKind::Vote,
-                id: replica.id,
-            }
-        });
+        let mut replicas = self.injector.cluster.replicas().into_iter();
+        let predecessor = replicas.find(|other| Some(other.id) == replaced);
+        self.changes.begin(&replica, predecessor, admitted);
         Ok(replica.id)
     }
 
@@ -417,26 +424,40 @@ impl Injection<'_> {
             while !driver.serves(&url).await {
                 sleep(POLL).await;
             }
-            ReplicaEvent {
-                at: Instant::now(),
-                kind: EventKind::Ready,
+            Ready {
                 id,
+                at: Instant::now(),
             }
         });
         Ok(())
     }
 
-    /// Returns the replicas that have all messages, or will have them soon.
-    fn members(&mut self) -> Vec<Replica> {
-        while let Some(Ok(ReplicaEvent { at, kind, id })) = self.readiness_tasks.try_join_next() {
-            if kind == EventKind::Vote {
-                self.non_voters.remove(&id);
-            }
-            self.injector.record_at(at, kind, id, "");
+    /// Records the replicas that have become voters or ready since the last call.
+    fn record_finished_tasks(&mut self) {
+        // ⚠ Reports recognize the coarser times of earlier versions by their empty detail.
+        let resolution = format!("{} ms", MAX_JOIN_PAUSE.as_millis());
+        for Vote { id, at } in self.changes.take_votes() {
+            self.injector
+                .record_at(at, EventKind::Vote, id, &resolution);
         }
+        while let Some(Ok(Ready { id, at })) = self.readiness_tasks.try_join_next() {
+            self.injector.record_at(at, EventKind::Ready, id, "");
+        }
+    }
+
+    /// Returns the replicas that have all messages, or will have them soon.
+    fn members(&self) -> Vec<Replica> {
         let mut members = self.injector.cluster.replicas();
-        members.retain(|replica| !self.non_voters.contains(&replica.id));
+        members.retain(|replica| self.changes.is_member(replica.id));
         members
+    }
+}
+
+/// Polls a replica until it says that it leads.
+async fn wait_until_leads(driver: &'static dyn Driver, url: String, fault_at: Instant) {
+    while driver.leader(std::slice::from_ref(&url)).await.is_none() {
+        // Back off: a short fault causes no election, and the polls must not load the cluster.
+        sleep(POLL + fault_at.elapsed() / 50).await;
     }
 }
 

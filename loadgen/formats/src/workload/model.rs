@@ -619,6 +619,11 @@ pub struct Listening {
 }
 
 impl Listening {
+    /// How long a listener waits for a silent replica. A replica sends an empty page after 5 s
+    /// without messages, and an error if the first page is not ready after 5 s.
+    #[doc(hidden)]
+    pub const SILENCE_LIMIT: Duration = Duration::from_secs(7);
+
     /// Returns the number of listeners that read their socket.
     pub fn readers(self) -> usize {
         self.users - (self.users as f64 * self.slow).round() as usize

@@ -2,12 +2,13 @@
 
 use std::any::Any;
 use std::fmt::Debug;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
 use telegraft_cluster::env::BoxFuture;
 
+use super::telegraft::routes::Routes;
 use super::{Failed, Limits, SetUpError, Tries};
 use crate::body::MessageId;
 
@@ -104,6 +105,12 @@ pub trait Session: Debug + Send + Sync {
     /// Returns the address of a leader that a replica has named, but that is not among the
     /// session's endpoints.
     fn outsider(&self) -> Option<&str> {
+        None
+    }
+
+    /// Returns the routes that the sessions of a load share, if they can follow membership changes.
+    #[doc(hidden)]
+    fn routes(&self) -> Option<Arc<Routes>> {
         None
     }
 

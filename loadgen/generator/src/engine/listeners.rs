@@ -18,15 +18,13 @@ use super::findings::Findings;
 use super::inbox::InboxChecker;
 use super::locked;
 use super::world::World;
-use crate::driver::telegraft::routes::{ReplicaIndex, Routes, RoutesError};
+use crate::driver::telegraft::routes::{MemberEvent, ReplicaIndex, Routes, RoutesError};
 use crate::driver::telegraft::subscription::{SILENCE_LIMIT, Subscription};
 use crate::driver::{Driver, Endpoint, Failed, InboxRead, Limits, Retry, Trouble};
 
 /// The most listeners that connect at once before the load. More could overflow a replica's queue
 /// of new connections.
 const MAX_CONNECTING: usize = 64;
-/// The pause before a listener tries the next replica.
-const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
 /// How often to check whether all messages have arrived.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -131,6 +129,12 @@ impl Listeners {
         Ok(listeners)
     }
 
+    /// Follows a change of the members.
+    #[doc(hidden)]
+    pub fn follow(&self, event: &MemberEvent) {
+        self.shared.routes.follow(event);
+    }
+
     /// Waits until all messages have arrived, for `limit` at most. Returns the findings about wrong
     /// pages.
     pub async fn finish(&self, limit: Duration) -> Findings {
@@ -183,12 +187,18 @@ async fn listen(
     if !is_reader {
         return std::future::pending().await;
     }
+    // Delivery latency includes the pauses before a new subscription, so they are those of a client.
+    let mut retry = None;
     loop {
         match listener.next_page().await {
-            Ok(()) => {}
+            Ok(()) => retry = None,
             Err(failed) if failed.trouble.is_transient() => {
-                listener.replica = (listener.replica + 1) % shared.routes.count();
-                sleep(RECONNECT_PAUSE).await;
+                listener.replica = shared.routes.after_failure(listener.replica, false);
+                let attempts = retry.get_or_insert_with(|| Retry::new(Limits::default()));
+                // Unlike an operation, a listener never gives up.
+                if attempts.pause(failed).await.is_err() {
+                    retry = None;
+                }
             }
             // The cluster has dropped messages that this listener needs. Its later deliveries are
             // counted as unfinished.

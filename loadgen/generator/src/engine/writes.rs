@@ -122,6 +122,13 @@ impl Writes {
         self.succeeded.last()
     }
 
+    /// Returns the first millisecond from `from` on in which a write succeeded.
+    #[doc(hidden)]
+    pub fn first_success_from(&self, from: u64) -> Option<u64> {
+        (from..=self.last()?)
+            .find(|ms| u32::try_from(*ms).is_ok_and(|ms| self.succeeded.contains(ms)))
+    }
+
     fn has_writes(&self) -> bool {
         self.last().is_some() || self.failed.last().is_some()
     }

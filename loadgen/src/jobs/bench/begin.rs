@@ -35,7 +35,7 @@ pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<PreparedSuite, J
     )?;
     let probed = context.probe(&job.build, plan.measured_time()).await?;
     pilots::calibrate(&mut plan, &context, &installed).await?;
-    checks::warn_of_shortened_faults(&plan.runs);
+    checks::warn_of_fault_schedules(&plan.runs);
 
     system_files::copy(&plan.suite.systems, &context.results)?;
     plan.replayed().write(&context.results)?;

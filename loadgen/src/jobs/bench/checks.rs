@@ -9,6 +9,7 @@ use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::{Tls, Workload};
 
 use super::Job;
+use crate::faults::quorum;
 use crate::jobs::descriptors::forwarding::{self, may_write};
 use crate::jobs::descriptors::{self, SERVER_RESERVE};
 use crate::jobs::run::PlannedRun;
@@ -38,11 +39,22 @@ pub(super) fn faults_have_writes(
     Ok(())
 }
 
-/// Warns of each fault that would end after its run. The lengths of the runs must be final.
-pub(super) fn warn_of_shortened_faults(runs: &[PlannedRun]) {
+/// Warns of each fault that would end after its run, or that comes after the loss of the quorum. The
+/// lengths of the runs must be final.
+pub(super) fn warn_of_fault_schedules(runs: &[PlannedRun]) {
     let mut warnings = BTreeSet::new();
     for PlannedRun { settings, .. } in runs {
         let duration = settings.duration;
+        let replicas = settings.replicas;
+        if let Some(fault) = quorum::stranded_fault(&settings.workload.faults, replicas, duration) {
+            warnings.insert(format!(
+                "from {:?} on, the faults leave {replicas} replicas without a quorum, so no leader can be elected. \
+                 The run fails if the fault at {:?} finds no target: {}",
+                fault.quorum_lost_at,
+                fault.at,
+                quorum::REMEDY
+            ));
+        }
         for fault in &settings.workload.faults {
             if let Some(lasts) = fault.lasts
                 && fault.at + lasts > duration

@@ -192,7 +192,7 @@ pub fn explain(job: &Job) -> Result<String, JobError> {
     let fitted = lengths::fit_to_recordings(&mut plan, &job.overrides);
     fitted
         .inspect_err(|_| crate::jobs::print_recording_description(&plan.recording_description))?;
-    checks::warn_of_shortened_faults(&plan.runs);
+    checks::warn_of_fault_schedules(&plan.runs);
     let pilots = pilots::runs_to_pilot(&plan, &plan.runs);
     let mut text = plan.outline(&pilots)?;
     if let Some(rounds) = plan.rounds {

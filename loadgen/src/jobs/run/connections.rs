@@ -14,6 +14,7 @@ use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::bounds::NEEDED_CONNECTIONS;
 use telegraft_formats::workload::{Targets, Workload};
 use telegraft_generator::driver;
+use telegraft_generator::driver::telegraft::routes::Routes;
 use telegraft_generator::engine::Threads;
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::growth::{Growth, LEAST_SLOW, MOST_OPENING, SLOW};
@@ -44,6 +45,8 @@ pub struct Connected {
     pub(super) threads: Threads,
     pub(super) growth: Option<Arc<Growth>>,
     pub(super) world: Arc<World>,
+    /// The routes of the clients, if they follow membership changes.
+    pub(super) routes: Option<Arc<Routes>>,
     /// The limit on an open loop's operations after its warm-up, summed over all generators.
     pub(super) operation_limit: Option<u64>,
     /// The clock of each remote generator, whose clients are connected too.
@@ -151,11 +154,17 @@ impl Run {
         };
         sleep_until(deadline - CONNECT_TIMEOUT).await;
         let world = Arc::clone(clients[0].world());
+        // The emulated RTT holds only for the one replica that a placement allows.
+        let routes = match self.only_replica() {
+            Some(_) => None,
+            None => clients[0].routes(),
+        };
         let threads = Threads::connect_first(clients, connected, threads, deadline).await?;
         Ok(Connected {
             threads,
             growth,
             world,
+            routes,
             operation_limit: None,
             clocks: Vec::new(),
         })

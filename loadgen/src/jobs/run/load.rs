@@ -11,6 +11,7 @@ use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
 use telegraft_formats::workload::trace::{RecordError, Recording, RecordingPart};
 use telegraft_formats::workload::{Kind, counted};
 use telegraft_generator::driver;
+use telegraft_generator::driver::telegraft::routes::{MemberEvent, Routes};
 use telegraft_generator::engine::collect::{Collector, Tick};
 use telegraft_generator::engine::deliveries::Deliveries;
 use telegraft_generator::engine::listeners::Listeners;
@@ -25,6 +26,7 @@ use super::send::{CpuUse, cpu_use_in};
 use super::{ClusterFacts, Connected, Loaded, Measured, Run, RunError, acknowledged, sum_of_kinds};
 use crate::check::disk_writers::DiskWatch;
 use crate::faults::FaultError;
+use crate::faults::members::MEMBER_EVENTS_CAPACITY;
 use crate::faults::planned::{FaultTiming, Injected, inject};
 use crate::hosts::blocking;
 use crate::jobs::Progress;
@@ -73,11 +75,15 @@ impl Run {
         load_run.limit_to_count(&mut prepared.clients);
         let samples = load_run.begin_samples(&mut prepared.clients, start)?;
 
+        let routes = prepared.clients.routes.clone();
+        let (announcer, member_events) = mpsc::channel(MEMBER_EVENTS_CAPACITY);
+        let listeners = prepared.listeners.as_ref();
+        let following = self.follow_members(member_events, routes.as_deref(), listeners);
         let show = |tick, leader| progress.tick(&tick, leader);
         let generating = load_run.generate(prepared.clients, start, show);
         // After a failure, nothing may wait for the end of the window, which can be an hour away.
         let generating = async { generating.await.inspect_err(|_| load_run.stop.stop()) };
-        let injecting = load_run.inject_faults(launcher.as_deref_mut(), start);
+        let injecting = load_run.inject_faults(launcher.as_deref_mut(), start, announcer);
         let counting_flushes = async {
             let disk = prepared.disk.as_ref()?;
             disk.flushes_in(load_run.window(start), &load_run.stop)
@@ -89,9 +95,16 @@ impl Run {
                 .growth_in(load_run.window(start), &load_run.stop)
                 .await
         };
-        let together =
-            async { tokio::join!(generating, injecting, counting_flushes, watching_disk) };
-        let (loaded, injected, flushes, disk_growth) =
+        let together = async {
+            tokio::join!(
+                generating,
+                injecting,
+                counting_flushes,
+                watching_disk,
+                following
+            )
+        };
+        let (loaded, injected, flushes, disk_growth, ()) =
             load_run.stop.on(self.stop.stopped(), together).await;
         let mut loaded = loaded?;
         let injected = injected.map_err(|error| self.error_with_findings(&loaded, error))?;
@@ -245,6 +258,7 @@ impl Run {
         &self,
         launcher: Option<&mut (dyn Launcher + 'static)>,
         start: Instant,
+        announcer: mpsc::Sender<MemberEvent>,
     ) -> Result<Option<Injected>, FaultError> {
         let Some(launcher) = launcher else {
             return Ok(None);
@@ -257,8 +271,26 @@ impl Run {
             timeout_factor,
         };
         let faults = &self.workload().faults;
-        let injecting = inject(driver, launcher, id, faults, timing, &self.stop);
+        let injecting = inject(driver, launcher, id, faults, timing, announcer, &self.stop);
         injecting.await.map(Some)
+    }
+
+    /// Passes the changes of the members to all clients and listeners, until the faults are over.
+    async fn follow_members(
+        &self,
+        mut events: mpsc::Receiver<MemberEvent>,
+        routes: Option<&Routes>,
+        listeners: Option<&Listeners>,
+    ) {
+        while let Some(event) = events.recv().await {
+            if let Some(routes) = routes {
+                routes.follow(&event);
+            }
+            if let Some(listeners) = listeners {
+                listeners.follow(&event);
+            }
+            self.announce_to_remote_generators(&event).await;
+        }
     }
 
     /// Applies the run's CPU limit to the replicas, if it has one.

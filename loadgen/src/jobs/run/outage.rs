@@ -212,6 +212,8 @@ impl<'a> FaultedLoad<'a> {
 
     fn row(&self, run_id: &str, fault: &BegunFault, effect: Option<&Effect>) -> FaultRow {
         let planned = &fault.planned;
+        let start_ms = self.offset_ms(fault.start);
+        let first_success_ms = self.writes.first_success_from(start_ms);
         FaultRow {
             schema_version: SCHEMA_VERSION,
             run_id: run_id.to_owned(),
@@ -220,12 +222,13 @@ impl<'a> FaultedLoad<'a> {
             role: (planned.action != FaultAction::Add).then(|| planned.to.into()),
             planned_start_ms: whole_ms(planned.at),
             planned_end_ms: planned.lasts.map(|lasts| whole_ms(planned.at + lasts)),
-            start_ms: self.offset_ms(fault.start),
+            start_ms,
             end_ms: fault.end.map(|end| self.offset_ms(end)),
             gap_start_ms: effect.and_then(|effect| Some(effect.gap.as_ref()?.start)),
             gap_ms: effect.map(Effect::gap_ms),
             resumed: effect.map(|effect| effect.has_resumed),
             new_leader_ms: fault.election.map(whole_ms),
+            first_write_ms: first_success_ms.map(|ms| ms - start_ms),
         }
     }
 }

@@ -30,7 +30,8 @@ pub struct EventRow {
     pub replica: u64,
     /// For `kill`, `pause` and `restart` the replica's role, `leader` or `follower`. For `leader`
     /// the term: `term 5`. In stress runs the fault with its targets and the leader at that time:
-    /// `partition: a ring, silent drop: 1–3 2–4 (2 leads)`. Otherwise empty.
+    /// `partition: a ring, silent drop: 1–3 2–4 (2 leads)`. For `vote` the resolution of its
+    /// time, which earlier versions do not give. Otherwise empty.
     pub detail: String,
 }
 

@@ -41,6 +41,9 @@ pub struct FaultRow {
     pub resumed: Option<bool>,
     /// The time from the fault until another replica said that it leads.
     pub new_leader_ms: Option<u64>,
+    /// The time from the fault until a write succeeded. Earlier versions lack the column.
+    #[serde(default)]
+    pub first_write_ms: Option<u64>,
 }
 
 impl FaultRow {
@@ -58,6 +61,7 @@ impl FaultRow {
 
 impl Row for FaultRow {
     const FILE: &'static str = "faults.csv";
+    const ADDED_FROM: Option<&'static str> = Some("first_write_ms");
 
     fn check(&self) -> Result<(), BadValue> {
         check_plain_name("run_id", &self.run_id)

@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::StreamExt as _;
 use futures_util::future::join_all;
+use futures_util::stream::FuturesUnordered;
 use serde::Deserialize;
 use telegraft_cluster::client::ReplicaClient;
-use telegraft_cluster::http::api::{DigestAnswer, MemberStatus};
+use telegraft_cluster::http::api::{DigestAnswer, MemberStatus, NodeStatus};
 
 use crate::driver::ReadBackError;
 
@@ -95,14 +97,33 @@ impl Inspector {
         keep_successes((1..).zip(responses))
     }
 
-    /// Asks a replica of Telegraft for the members of its cluster, if it leads.
-    pub(super) async fn members(&self, number: u64) -> Option<Vec<MemberStatus>> {
-        let status = self.client.status(self.url(number)).await.ok()?;
-        if status.role == "leader" {
-            Some(status.members)
-        } else {
-            None
+    /// Returns the number of the leader among Telegraft's replicas, and its members. It waits only
+    /// until a majority is in the leader's term, so a paused replica does not delay it.
+    pub(super) async fn leader_and_members(&self) -> Option<(u64, Vec<MemberStatus>)> {
+        let mut requests = FuturesUnordered::new();
+        for (number, url) in (1..).zip(self.urls.iter()) {
+            requests.push(async move { (number, self.client.status(url).await) });
         }
+        let mut terms = Vec::new();
+        let mut newest: Option<(u64, NodeStatus)> = None;
+        while let Some((number, response)) = requests.next().await {
+            let Ok(status) = response else { continue };
+            terms.push(status.term);
+            let is_newer = newest
+                .as_ref()
+                .is_none_or(|(_, leader)| leader.term < status.term);
+            if status.role == "leader" && is_newer {
+                newest = Some((number, status));
+            }
+            if let Some((_, leader)) = &newest {
+                let in_term = terms.iter().filter(|term| **term == leader.term).count();
+                let voters = leader.members.iter().filter(|member| member.voter).count();
+                if in_term * 2 > voters {
+                    break;
+                }
+            }
+        }
+        newest.map(|(number, leader)| (number, leader.members))
     }
 
     /// Asks some replicas for their digests at a log index. Replicas without that digest are left

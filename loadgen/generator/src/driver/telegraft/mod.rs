@@ -132,7 +132,9 @@ impl Driver for Telegraft {
         replica: &Replica,
         replaced: Option<NodeId>,
     ) -> Option<BoxFuture<'static, ()>> {
-        let member = Member::new(Inspector::new(urls), replica);
+        // The new replica may win an election as soon as its promotion is in the log.
+        let candidates = [urls, std::slice::from_ref(&replica.url)].concat();
+        let member = Member::new(Inspector::new(&candidates), replica);
         Some(Box::pin(async move { member.join(replaced).await }))
     }
 }

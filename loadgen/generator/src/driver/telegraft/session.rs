@@ -14,7 +14,7 @@ use telegraft_formats::systems::{Promise, Promises};
 use super::builder::Builder;
 use super::call::{Caller, Keys, Request};
 use super::frame::parse_sent_fast;
-use super::routes::ReplicaIndex;
+use super::routes::{ReplicaIndex, Routes};
 use crate::body;
 use crate::driver::{
     Delivered, Failed, InboxRead, Limits, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries,
@@ -97,6 +97,10 @@ impl Session for HttpSession {
 
     fn outsider(&self) -> Option<&str> {
         self.caller.routes.outsider()
+    }
+
+    fn routes(&self) -> Option<Arc<Routes>> {
+        Some(Arc::clone(&self.caller.routes))
     }
 
     fn connect(&mut self) -> BoxFuture<'_, ()> {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::{SinkExt as _, StreamExt as _};
 use serde_json::{Value, json};
+use telegraft_formats::workload::Listening;
 use tokio_tungstenite::tungstenite::Message;
 
 use super::call::FailedTry;
@@ -13,9 +14,8 @@ use super::routes::{ReplicaIndex, Routes};
 use super::socket::{self, Stream};
 use crate::driver::Trouble;
 
-/// How long a replica may stay silent. It sends an empty page after 5 s without messages, and an
-/// error if the first page is not ready after 5 s.
-pub const SILENCE_LIMIT: Duration = Duration::from_secs(7);
+/// How long a replica may stay silent.
+pub const SILENCE_LIMIT: Duration = Listening::SILENCE_LIMIT;
 /// The size of the buffer, in bytes. It is small, because there may be thousands of subscriptions.
 const READ_BYTES: usize = 4 << 10;
 

@@ -19,6 +19,7 @@ use super::message_sizes::MessageSizes;
 use super::world::World;
 use crate::body;
 use crate::body::MessageId;
+use crate::driver::telegraft::routes::Routes;
 use crate::driver::{
     Delivered, Failed, Limits, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries,
 };
@@ -130,6 +131,12 @@ impl Client {
     /// Returns the index of the endpoint that received the last attempt, if known.
     pub(super) fn last_endpoint(&self) -> Option<usize> {
         self.session.last_endpoint()
+    }
+
+    /// Returns the routes that the clients of a load share, if they can follow membership changes.
+    #[doc(hidden)]
+    pub fn routes(&self) -> Option<Arc<Routes>> {
+        self.session.routes()
     }
 
     /// The client's number, unique in the run.

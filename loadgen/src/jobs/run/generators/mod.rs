@@ -28,6 +28,7 @@ pub(crate) use remote::GeneratorWorker;
 use serde::de::DeserializeOwned;
 use telegraft_formats::results::Testbed;
 use telegraft_formats::workload::Share;
+use telegraft_generator::driver::telegraft::routes::MemberEvent;
 use telegraft_generator::engine::Ids;
 use telegraft_generator::engine::recorder::Second;
 use tokio::sync::mpsc;
@@ -211,6 +212,14 @@ impl Run {
             steps.push(async move { loading.await.inspect_err(|_| self.stop.stop()) });
         }
         finish_all(steps).await
+    }
+
+    /// Tells the remote generators of a change of the members.
+    pub(super) async fn announce_to_remote_generators(&self, event: &MemberEvent) {
+        let generators = self.remote_generators().iter();
+        let steps = generators.map(|generator| generator.ask::<()>(Order::Follow(event.clone())));
+        // The order fails only with its host, and `fetch_results` reports that.
+        let _ = finish_all(steps.collect()).await;
     }
 
     /// Fetches a generator's per-second measurements and then its outcome. Forwards a stop to it.

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use telegraft_formats::results::Testbed;
 use telegraft_formats::suite::RunSettings;
 use telegraft_formats::workload::{Share, Workload};
+use telegraft_generator::driver::telegraft::routes::MemberEvent;
 use telegraft_generator::engine::Ids;
 use telegraft_generator::engine::backlog::ShardBacklog;
 
@@ -29,6 +30,8 @@ pub(super) enum Order {
     Start(Start),
     /// Waits for per-second measurements. The response lists them, and is empty after the load.
     Seconds,
+    /// Tells the clients of a change of the members, during the load.
+    Follow(MemberEvent),
     /// Ends the load early.
     Stop,
     /// Follows the last second. The response is the [`Outcome`].

@@ -2,13 +2,14 @@
 //! clients, and writes no file.
 
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 use serde::Deserialize as _;
 use serde_json::Value;
 use telegraft_formats::results::ResultDir;
 use telegraft_formats::workload::{Arrival, Workload};
 use telegraft_generator::driver::Endpoint;
+use telegraft_generator::driver::telegraft::routes::Routes;
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::recorder::Second;
 use telegraft_generator::engine::{LoadError, SECONDS_CAPACITY, Stop};
@@ -38,6 +39,8 @@ pub(crate) struct GeneratorWorker {
     stage: Mutex<Stage>,
     /// Ends the current load. It is not in `stage`, because `Stop` arrives while `Seconds` waits.
     stop: Mutex<Stop>,
+    /// The routes of the current load. `Follow` arrives while `Seconds` waits, too.
+    routes: Mutex<Option<Arc<Routes>>>,
 }
 
 /// The generator's state between orders. `run` is the run that was set up.
@@ -70,6 +73,7 @@ impl GeneratorWorker {
             created: Instant::now(),
             stage: Mutex::default(),
             stop: Mutex::default(),
+            routes: Mutex::default(),
         }
     }
 
@@ -84,6 +88,11 @@ impl GeneratorWorker {
             Order::NoteDistances(testbed) => register_round_trips(&testbed),
             Order::ReadClock => return Ok(json(self.created.elapsed())),
             Order::Stop => lock(&self.stop).stop(),
+            Order::Follow(event) => {
+                if let Some(routes) = &*lock(&self.routes) {
+                    routes.follow(&event);
+                }
+            }
             order => {
                 let stage = std::mem::take(&mut *lock(&self.stage));
                 let stepping = Box::pin(self.step(stage, order, hosts, directory));
@@ -120,6 +129,7 @@ impl GeneratorWorker {
                 load.stop = Stop::default();
                 *lock(&self.stop) = load.stop.clone();
                 let clients = load.connect_local_clients(clients, None).await?;
+                lock(&self.routes).clone_from(&clients.routes);
                 (Stage::Connected { run, load, clients }, Value::Null)
             }
             (

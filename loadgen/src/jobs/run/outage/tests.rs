@@ -95,6 +95,7 @@ fn the_send_in_flight_at_a_fault_is_not_charged_to_the_fault_before() {
         assert_eq!(script.gaps(), [Some((send_ms, true)), Some((900, true))]);
         let (_, rows) = script.run();
         assert_eq!(rows[1].gap_start_ms, Some(4_000));
+        assert_eq!(rows[1].first_write_ms, Some(900));
     }
 }
 

@@ -1,0 +1,115 @@
+//! Finds a schedule that loses the quorum for good before its last fault. Each fault needs a leader
+//! to choose its target, so such a run fails.
+
+use std::time::Duration;
+
+use telegraft_formats::workload::{Fault, FaultAction, FaultTarget};
+
+/// The remedy for a fault that comes after the loss of the quorum.
+pub(crate) const REMEDY: &str =
+    "use more --replicas, or give the earlier faults a `for` that ends within the run";
+
+/// A fault that is scheduled after a permanent loss of the quorum.
+#[derive(Debug, PartialEq)]
+pub(crate) struct StrandedFault {
+    pub(crate) quorum_lost_at: Duration,
+    pub(crate) at: Duration,
+}
+
+/// Returns the faults in the order in which they begin. Each fault waits for a leader, so among
+/// simultaneous faults the leader's comes last.
+pub(super) fn in_order(faults: &[Fault]) -> Vec<Fault> {
+    let mut faults = faults.to_vec();
+    faults.sort_by_key(|fault| {
+        let hits_leader = fault.to == FaultTarget::Leader && fault.action != FaultAction::Add;
+        (fault.at, hits_leader)
+    });
+    faults
+}
+
+/// Returns the first stranded fault of a run. It assumes that new replicas join at once, so the
+/// loss of the quorum is certain.
+pub(crate) fn stranded_fault(
+    faults: &[Fault],
+    replicas: usize,
+    duration: Duration,
+) -> Option<StrandedFault> {
+    let mut voters = replicas;
+    let mut down = 0;
+    let mut lost_at = None;
+    let mut is_leader_down = false;
+    for fault in in_order(faults) {
+        if let Some(quorum_lost_at) = lost_at {
+            // The old leader steps down only after a timeout, so a simultaneous fault still finds it.
+            let needs_follower =
+                fault.to == FaultTarget::Follower && fault.action != FaultAction::Add;
+            let lacks_target = is_leader_down || needs_follower && down + 1 >= voters;
+            if fault.at > quorum_lost_at || lacks_target {
+                return Some(StrandedFault {
+                    quorum_lost_at,
+                    at: fault.at,
+                });
+            }
+        }
+        let outlasts_run = fault.lasts.is_none_or(|lasts| fault.at + lasts >= duration);
+        match fault.action {
+            FaultAction::Add => voters += 1,
+            FaultAction::Kill | FaultAction::Pause | FaultAction::Partition if outlasts_run => {
+                down += 1;
+                if down * 2 >= voters {
+                    lost_at = Some(fault.at);
+                    is_leader_down = fault.to == FaultTarget::Leader;
+                }
+            }
+            _ => {}
+        }
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use telegraft_formats::suite::parse_fault;
+
+    use super::*;
+
+    /// Returns the seconds of the loss and of the stranded fault, in a run of 10 s. Each fault is
+    /// `AT ACTION [TO [FOR]]`.
+    fn stranded(replicas: usize, schedule: &str) -> Option<[u64; 2]> {
+        let parse = |fault: &str| {
+            let keys = ["at", "action", "to", "for"].iter().zip(fault.split(' '));
+            let pairs: Vec<_> = keys.map(|(key, value)| format!("{key}={value}")).collect();
+            parse_fault(&pairs.join(",")).unwrap()
+        };
+        let faults: Vec<Fault> = schedule.split(", ").map(parse).collect();
+        let found = stranded_fault(&faults, replicas, Duration::from_secs(10))?;
+        Some([found.quorum_lost_at, found.at].map(|at| at.as_secs()))
+    }
+
+    #[test]
+    fn a_fault_after_a_permanent_loss_of_the_quorum_is_stranded() {
+        for schedule in [
+            "1s kill follower, 2s kill follower, 4s kill follower",
+            "1s pause leader 20s, 2s partition follower, 4s restart leader",
+            "1s add, 1s kill follower, 2s kill follower, 4s add",
+        ] {
+            assert_eq!(stranded(3, schedule), Some([2, 4]), "{schedule}");
+        }
+        let all_followers = "1s kill follower, 1s kill follower, 1s kill follower";
+        assert_eq!(stranded(3, all_followers), Some([1, 1]));
+    }
+
+    #[test]
+    fn a_schedule_that_can_run_has_no_stranded_fault() {
+        for (replicas, schedule) in [
+            (3, "1s kill follower, 2s kill follower"),
+            (5, "1s kill follower, 2s kill follower, 4s kill follower"),
+            (3, "1s kill follower 5s, 2s kill follower, 4s kill follower"),
+            (3, "1s kill leader, 1s kill follower, 1s kill follower"),
+            (3, "1s replace leader, 2s replace leader, 4s kill leader"),
+            (4, "1s add, 2s kill leader, 3s kill leader, 4s kill leader"),
+        ] {
+            assert_eq!(stranded(replicas, schedule), None, "{schedule}");
+        }
+    }
+}

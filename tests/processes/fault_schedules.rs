@@ -1,0 +1,176 @@
+//! Schedules that change the members or lose the quorum, on real replicas. The truth comes from the
+//! clients' samples and the polled positions.
+
+use std::path::Path;
+
+use telegraft_formats::results::{EventKind, EventRow, FaultRow, PositionRow, ReplicaRole, Row};
+use tempfile::TempDir;
+
+use crate::fault_metrics::run_in;
+use crate::harness::slot;
+use crate::hosts::{hosts_file, start};
+use crate::runs::{Results, due, file, path_in};
+
+/// Replaces all three replicas, and then kills a follower, which can only be a new one.
+const REPLACE_ALL: &str = "--fault at=200ms,action=replace,to=follower \
+    --fault at=1500ms,action=replace,to=follower --fault at=3s,action=replace,to=leader \
+    --fault at=6s,action=kill,to=follower --warmup 200ms --duration 8s";
+
+const LISTENING: &str = r#"
+message_bytes = 64
+arrival = { model = "open", rate = 50 }
+population = { users = 6, rooms = 2, rooms_per_user = 1 }
+operations.send = {}
+listening = {}
+"#;
+
+fn rows<T: Row>(results: &Results) -> Vec<T> {
+    let mut rows = Vec::new();
+    let problems = results.dir.for_each(|_, row| rows.push(row));
+    assert_eq!(problems.expect("the file exists"), []);
+    rows
+}
+
+async fn bench(dir: &Path, arguments: &str) -> Results {
+    let ended = run_in(dir, &format!("bench {arguments} --out results")).await;
+    ended.exits_by_schedule();
+    Results::open(dir.join("results"))
+}
+
+fn assert_clients_followed(results: &Results) {
+    let run = &results.runs()[0].to_owned();
+    let sends = results.row(run, "send");
+    assert_eq!(sends.ok, due(sends), "{sends:?}");
+    let faults: Vec<FaultRow> = rows(results);
+    assert!(faults.iter().all(|fault| fault.resumed != Some(false)));
+    assert!(faults[3].replica > 3, "{faults:?}");
+}
+
+#[tokio::test]
+#[ignore = "slow: CI runs it"]
+async fn clients_and_listeners_follow_a_cluster_whose_replicas_are_all_replaced() {
+    let _slot = slot().await;
+    for targets in ["leader", "any"] {
+        let dir = TempDir::new().expect("a directory");
+        file(dir.path(), "listening.toml", LISTENING);
+        let arguments = format!("./listening.toml --targets {targets} {REPLACE_ALL}");
+        let results = bench(dir.path(), &arguments).await;
+        assert_clients_followed(&results);
+        let seen = results.row(results.runs()[0], "seen");
+        assert!(seen.ok > 0 && seen.unfinished == 0, "{seen:?}");
+        assert_eq!(seen.targets.as_str(), targets);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: CI runs it"]
+async fn a_second_generator_follows_the_new_replicas_too() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let generators =
+        "[[host]]\nname = 'g1'\ngenerator = true\n[[host]]\nname = 'g2'\ngenerator = true\n";
+    let hosts = hosts_file(dir.path(), generators);
+    let out = path_in(dir.path(), "results");
+    let command = format!("bench send-only --rate 50 {REPLACE_ALL}");
+    start(&command, &hosts, &out)
+        .ended()
+        .await
+        .exits_by_schedule();
+    assert_clients_followed(&Results::open(out));
+}
+
+#[tokio::test]
+#[ignore = "needs idle processors: CI runs it"]
+async fn when_idle_an_almost_empty_log_joins_without_our_pauses() {
+    let _slot = slot().await;
+    // A paused replica does not respond to the search for the leader.
+    for pause in ["", "--fault at=100ms,action=pause,to=follower"] {
+        let dir = TempDir::new().expect("a directory");
+        let arguments = format!(
+            "send-only --rate 50 --warmup 0s --duration 1s --trials 3 {pause} --fault at=200ms,action=add"
+        );
+        let results = bench(dir.path(), &arguments).await;
+        let events: Vec<EventRow> = rows(&results);
+        let positions: Vec<PositionRow> = rows(&results);
+        let mut times_s = Vec::new();
+        for run in results.runs() {
+            let at_s = |kind: EventKind| {
+                let mut events = events.iter();
+                let event = events.find(|event| event.run_id == run && event.event == kind);
+                event.expect("the replica has joined").at_s
+            };
+            let as_voter = positions.iter().find(|row| {
+                row.run_id == run && row.replica == 4 && row.role == ReplicaRole::Follower
+            });
+            let polled_s = as_voter.expect("it is a voter").at_ms as f64 / 1e3;
+            let vote_s = at_s(EventKind::Vote);
+            assert!(vote_s < polled_s + 0.05, "{vote_s} {polled_s}");
+            times_s.push(vote_s - at_s(EventKind::Add));
+        }
+        assert!(times_s.iter().any(|took_s| *took_s < 0.1), "{times_s:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_fault_after_the_loss_of_the_quorum_names_that_cause() {
+    let _slot = slot().await;
+    // The third fault comes before the leader steps down, or after that.
+    for third in ["400ms", "2s"] {
+        let dir = TempDir::new().expect("a directory");
+        let bench = format!(
+            "bench send-only --clients 2 --election-timeout 300ms-600ms --warmup 0s --duration 2100ms \
+             --fault at=200ms,action=kill,to=follower --fault at=400ms,action=kill,to=follower \
+             --fault at={third},action=kill,to=follower"
+        );
+        let explained = run_in(dir.path(), &format!("{bench} --explain")).await;
+        explained
+            .exits_with(0)
+            .says(&["from 400ms on, the faults leave 3 replicas without a quorum"]);
+        let ended = run_in(dir.path(), &format!("{bench} --out results")).await;
+        let ended = ended.exits_with(1).says(&[
+            "the earlier faults left no quorum",
+            "use more --replicas, or give the earlier faults a `for`",
+        ]);
+        assert!(!ended.stderr.contains("longer --duration"));
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow: CI runs it"]
+async fn an_outage_under_rare_writes_says_that_it_is_too_short() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    // Sends are scheduled at 0, 0.8 and 1.6 s, and no election can end before 1.85 s.
+    let rare = LISTENING
+        .replace("rate = 50", "rate = 1.25, spacing = 'constant'")
+        .replace("listening = {}", "");
+    file(dir.path(), "rare.toml", &rare);
+    let arguments = "./rare.toml --fault at=900ms,action=kill,to=leader --election-timeout 1s-1100ms \
+                     --heartbeat 50ms --warmup 0s --duration 4s";
+    bench(dir.path(), arguments).await;
+    let table = run_in(dir.path(), "table results --metric failover").await;
+    let table = table.exits_with(0).unwrapped_stdout();
+    assert!(table.contains("writes were too rare"), "{table}");
+}
+
+#[tokio::test]
+#[ignore = "slow: CI runs it"]
+async fn delivery_latency_names_the_wait_for_a_paused_replica() {
+    let _slot = slot().await;
+    for (action, has_waited) in [("pause", true), ("kill", false)] {
+        let dir = TempDir::new().expect("a directory");
+        file(dir.path(), "listening.toml", LISTENING);
+        let arguments = format!(
+            "./listening.toml --warmup 0s --duration 2s --fault at=1s,action={action},to=follower,for=500ms"
+        );
+        let report = bench(dir.path(), &arguments).await.text("report.md");
+        let table = run_in(dir.path(), "table results --metric p99 --where op=seen").await;
+        for text in [report, table.exits_with(0).unwrapped_stdout()] {
+            assert_eq!(
+                text.contains("Listeners wait up to 7"),
+                has_waited,
+                "{text}"
+            );
+        }
+    }
+}
