@@ -10,6 +10,17 @@ use telegraft_formats::workload::{FaultAction, FaultTarget};
 use super::op::SEND;
 use super::run::{Run, known_us};
 
+/// An outage is too short if it began later than its fault by over this share of its length.
+const MAX_LATE_SHARE: f64 = 0.1;
+
+/// An outage that lasted this many times as long as its election has another cause too.
+const LONGER_THAN_ELECTION: f64 = 1.5;
+
+/// Whether clients waited much longer than the cluster lacked a leader.
+pub(crate) fn outlasts_election(outage_ms: f64, new_leader_ms: f64) -> bool {
+    outage_ms > LONGER_THAN_ELECTION * new_leader_ms + FaultRow::JITTER_MS
+}
+
 /// One fault of one run. Times are milliseconds since measuring began.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct RunFault {
@@ -27,6 +38,8 @@ pub(crate) struct RunFault {
     /// Whether the leader was killed, or was replaced after a pause or a partition.
     pub(crate) lost_leader: bool,
     pub(crate) new_leader_ms: Option<f64>,
+    /// The time from its start until a write succeeded, if that is known.
+    pub(crate) first_write_ms: Option<f64>,
 }
 
 /// A fault as the workload schedules it. Unlike the measured times, this is the same in all trials.
@@ -81,6 +94,7 @@ impl RunFault {
             lost_leader: role == Some(FaultTarget::Leader)
                 && (is_killed || row.new_leader_ms.is_some()),
             new_leader_ms: row.new_leader_ms.map(|ms| ms as f64),
+            first_write_ms: row.first_write_ms.map(|ms| ms as f64),
         })
     }
 }
@@ -107,6 +121,24 @@ impl Run {
         let faults = self.faults.iter();
         let simultaneous = faults.filter(|other| other.plan.start_ms == fault.plan.start_ms);
         self.judge_gap(fault.gap_ms?, simultaneous)
+    }
+
+    /// Returns how long after its fault an outage began, if rare writes made it too short. Of
+    /// several, it returns the longest delay.
+    pub(crate) fn late_outage_ms(&self) -> Option<f64> {
+        let delays_ms = self.faults.iter().filter_map(|fault| {
+            // A handover has no time until a new leader.
+            let new_leader_ms = fault.new_leader_ms?;
+            let outage_ms = self.outage_of(fault)?.ms;
+            let delay_ms = fault.gap_start_ms?.saturating_sub(fault.start_ms) as f64;
+            // A write that succeeds within its first millisecond counts as a gap of 1 ms.
+            let is_first_gap = fault.first_write_ms? + 1.0 >= delay_ms + outage_ms;
+            let is_late = outage_ms > 0.0 && delay_ms > MAX_LATE_SHARE * outage_ms;
+            // If the clients' timeout decides the outage, an earlier write would not lengthen it.
+            (is_late && is_first_gap && !outlasts_election(outage_ms, new_leader_ms))
+                .then_some(delay_ms)
+        });
+        delays_ms.reduce(f64::max)
     }
 
     /// Decides whether the gap after some faults is an outage. Returns `None` if there is nothing

@@ -76,6 +76,7 @@ pub(super) fn reconstruct(run: &Run, schedule: &[Fault]) -> Vec<RunFault> {
             is_unended: false,
             lost_leader: lost_leader(run, event),
             new_leader_ms: new_leader_ms.filter(|_| has_one_leader_fault && hits_leader(event)),
+            first_write_ms: None,
         });
     }
     if faults.is_sorted_by(|a, b| a.plan.start_ms == b.plan.start_ms) {

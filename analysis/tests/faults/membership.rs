@@ -6,10 +6,12 @@ use telegraft_analysis::report::query::PlotLayout;
 use telegraft_formats::results::RunRow;
 use tempfile::TempDir;
 
-use super::{json, printed};
+use super::rare_writes::table_text;
+use super::{FIRST_RUN, json, printed};
 use crate::fixtures::sweep;
 use crate::paper::paper;
 use crate::query::{query, table, texts};
+use crate::set_run_column;
 
 /// Writes a trial of 10 s for each time at which the replica becomes a voter. It is added at 2 s.
 fn joins(votes_s: &[Option<f64>]) -> TempDir {
@@ -24,7 +26,7 @@ fn joins(votes_s: &[Option<f64>]) -> TempDir {
         let run = format!("variant-0-t{trial}");
         events += &format!("1,{run},2.0,add,4,\n");
         if let Some(vote_s) = vote_s {
-            events += &format!("1,{run},{vote_s},vote,4,\n");
+            events += &format!("1,{run},{vote_s},vote,4,40 ms\n");
         }
         for second in 0..10 {
             // From the join on, the p99 is the baseline times the number of the trial.
@@ -92,5 +94,38 @@ fn a_timeline_says_in_words_what_happened_to_the_new_replica() {
     let texts = texts(&query(joins(&[Some(6.0)]).path()), &layout);
     for label in ["add replica 4", "replica 4 is a voter"] {
         assert!(texts.iter().any(|text| text == label), "{texts:?}");
+    }
+}
+
+#[test]
+fn a_short_join_of_an_earlier_version_keeps_its_time_and_gets_a_note() {
+    for (vote_s, detail, has_note) in [(2.41, "", true), (2.41, "40 ms", false), (10.0, "", false)]
+    {
+        let dir = joins(&[Some(vote_s)]);
+        let path = dir.path().join("events.csv");
+        let events = fs::read_to_string(&path).unwrap();
+        fs::write(path, events.replace("40 ms", detail)).unwrap();
+        let latex = paper(dir.path());
+        for text in [
+            printed(dir.path()),
+            table_text(&dir, "join-time"),
+            latex("abstract").replace('~', " "),
+            latex("latency-table").replace('~', " "),
+        ] {
+            let note = "up to 400 ms of the benchmark";
+            assert_eq!(text.contains(note), has_note, "{text}");
+        }
+        let row = table(&query(dir.path()), "", "", "join-time").remove(0);
+        assert!((row["join_time_s"].as_f64().unwrap() - (vote_s - 2.0)).abs() < 1e-9);
+    }
+}
+
+#[test]
+fn the_summary_says_if_an_added_replica_gets_no_clients() {
+    for (targets, is_idle) in [("leader", false), ("any", true), ("round-robin", true)] {
+        let dir = joins(&[Some(3.0)]);
+        set_run_column(dir.path(), FIRST_RUN, "targets", targets);
+        let summary = printed(dir.path());
+        assert_eq!(summary.contains("get no clients"), is_idle, "{summary}");
     }
 }

@@ -3,6 +3,7 @@
 mod lag;
 mod membership;
 mod old_results;
+mod rare_writes;
 mod several_trials;
 mod tables;
 mod timelines;

@@ -4,6 +4,11 @@ use telegraft_formats::results::{EventKind, EventRow};
 
 use crate::input::run::Run;
 
+/// Earlier versions paused for up to this long during a join, in milliseconds.
+pub(crate) const OLD_JOIN_PAUSES_MS: u64 = 400;
+/// These pauses may be over 5 % of a shorter join.
+pub(crate) const SHORT_JOIN_S: f64 = 8.0;
+
 /// Additional work that the cluster does during the load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumIter)]
 pub(crate) enum Task {
@@ -110,6 +115,19 @@ impl Run {
         wanted
             .map(|phase| Took::of(&phase, self))
             .reduce(Took::longer)
+    }
+
+    /// Whether the pauses of an earlier version lengthened a join by much. Only later versions give
+    /// a vote a detail.
+    pub(crate) fn has_coarse_join_time(&self) -> bool {
+        let is_old_vote = |row: &EventRow| row.event == EventKind::Vote && row.detail.is_empty();
+        let is_short_join = |phase: &Phase| {
+            matches!(phase.task, Task::Join | Task::Replace)
+                && phase
+                    .duration_s()
+                    .is_some_and(|took_s| took_s < SHORT_JOIN_S)
+        };
+        self.events.iter().any(is_old_vote) && phases(&self.events).iter().any(is_short_join)
     }
 
     /// Returns the longest time from the start of a new replica until it is a voter.

@@ -14,6 +14,7 @@ use crate::lists::{grouped_by, join_non_empty};
 use crate::report::document::text::one_line;
 use crate::report::document::{CpuLimitNote, Doubt, Text};
 use crate::report::wording::description::{Description, Scope};
+use crate::report::wording::fault_times::TimingNote;
 use crate::stats::Estimate;
 
 /// The index of a row: one configuration, with all its trials.
@@ -77,6 +78,11 @@ pub(crate) trait Dataset {
     /// Names the election timeouts of some rows, if they may differ.
     fn election_timeouts(&self, _rows: &[Row]) -> Option<String> {
         None
+    }
+
+    /// Says which of the benchmark's own waits are in the rows' durations.
+    fn timing_notes(&self, _rows: &[Row], _metrics: &[MetricInfo]) -> Vec<TimingNote> {
+        Vec::new()
     }
 
     /// Groups the rows that differ only in the outcome of their requests.

@@ -1,7 +1,5 @@
 //! Writes the caption and notes of a table or plot: its operation, filters and flagged values.
 
-use telegraft_formats::results::PositionRow;
-
 use super::Filter;
 use super::dataset::{Annotations, Dimension, Flag, MetricInfo, Row, SetUp, label, partition};
 use super::results::OP;
@@ -127,14 +125,10 @@ impl Selection<'_> {
                 .notes
                 .push(flag_note(&same_flag, metrics.len(), shown));
         }
-        if metrics
-            .iter()
-            .any(|metric| metric.run_metric == Some(Metric::CatchUp))
-        {
-            annotations.notes.push(Text::plain(format!(
-                "Catch-up times have a resolution of {} ms.",
-                PositionRow::POLL_INTERVAL_MS
-            )));
+        let rows = self.rows_with_references();
+        for note in self.dataset.timing_notes(&rows, metrics) {
+            annotations.essentials.extend(note.phrase.clone());
+            annotations.notes.push(note.into());
         }
         let mut run_metrics = metrics.iter().filter_map(|metric| metric.run_metric);
         // A plot over time has no list of metrics, and shows the outage as a gap.

@@ -13,6 +13,7 @@
 //! | `minor_flaws.rs` | the warnings on invalid runs that the results include |
 //! | `effects.rs` | the table of a sweep's effects |
 //! | `election_timeouts.rs` | the note beside compared outages |
+//! | `outages.rs`, `fault_times.rs` | outages, and the notes on our own waits in a duration |
 //! | `slo_misses.rs` | missed SLOs in words |
 //! | `colours.rs` | colours of plots |
 
@@ -28,10 +29,12 @@ pub(crate) mod description;
 pub(crate) mod effects;
 pub(crate) mod election_timeouts;
 pub(crate) mod english;
+pub(crate) mod fault_times;
 pub(crate) mod hosts;
 pub(crate) mod load;
 pub(crate) mod machine;
 pub(crate) mod minor_flaws;
+pub(crate) mod outages;
 pub(crate) mod phrases;
 pub(crate) mod site;
 pub(crate) mod slo_misses;

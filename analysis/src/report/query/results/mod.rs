@@ -4,6 +4,7 @@ mod annotations;
 mod dimensions;
 mod entry;
 mod metrics;
+mod timing;
 
 pub(crate) use annotations::Review;
 use entry::Entry;
@@ -24,6 +25,7 @@ use crate::report::document::CpuLimitNote;
 use crate::report::wording::cells::ms;
 use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
+use crate::report::wording::fault_times::TimingNote;
 use crate::report::wording::{cpu_limit, election_timeouts};
 use crate::stats::Estimate;
 
@@ -188,6 +190,10 @@ impl Dataset for Results<'_> {
         let mut groups: Vec<_> = rows.iter().map(|row| &*self.entries[*row].group).collect();
         groups.retain(|group| group.has_faults() || group.has_elections());
         election_timeouts::phrase(&groups)
+    }
+
+    fn timing_notes(&self, rows: &[Row], metrics: &[MetricInfo]) -> Vec<TimingNote> {
+        timing::notes(self, rows, metrics)
     }
 
     fn is_null_system(&self, row: Row) -> bool {

@@ -11,9 +11,10 @@ use crate::input::op::{SEND, delivery};
 use crate::input::run::{P50, P99, sum};
 use crate::lists::text_if;
 use crate::number::{count, sig3};
-use crate::report::document::{Cell, Column, Table, TableId};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
+use crate::report::wording::fault_times;
 use crate::report::wording::phrases::insignificant_change;
 use crate::report::wording::varied::label_among;
 
@@ -115,6 +116,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut columns = COLUMNS.to_vec();
     columns.splice(2..2, percentile_columns);
     let mut table = context.table(TableId::Delivery, CAPTION, &groups, &columns);
+    table
+        .notes
+        .extend(fault_times::listener_timeout(context, &groups).map(Text::from));
     let op = delivery();
     for group in groups {
         let times = group.latencies(&op, "");

@@ -1,6 +1,6 @@
 //! The time without successful writes after a fault.
 
-use telegraft_formats::results::{EventKind, EventRow, FaultRow, Measurement, RunRow};
+use telegraft_formats::results::{EventKind, EventRow, Measurement, RunRow};
 use telegraft_formats::settings::Setting;
 
 use super::systems::side_by_side;
@@ -10,13 +10,17 @@ use crate::groups::metric::Metric;
 use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, present, span, text_if};
-use crate::number::{Number, count, mean, sig3, spread};
+use crate::number::{Number, sig3, spread};
 use crate::report::document::{Cell, Column, Role, Table, TableId, Text, are_unknown};
 use crate::report::wording::cells::{self, estimate, rounded};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
-use crate::report::wording::election_timeouts;
+pub(crate) use crate::report::wording::outages::{
+    early_leader_ms, outage_ms, retry_timeout_note, unrecovered_trials,
+};
+use crate::report::wording::outages::{mean_of, trial_outages_ms};
 use crate::report::wording::phrases::{self, ended_with_load, replicas};
 use crate::report::wording::varied::label_among;
+use crate::report::wording::{election_timeouts, fault_times};
 use crate::stats::{self, Estimate};
 
 const CAPTION: &str =
@@ -31,7 +35,7 @@ const UNKNOWN_CAPTION: &str =
     " A trial is left out if no gap was measured before the fault, so that its outage is unknown.";
 
 /// Follows a gap that could not be judged.
-pub(super) const UNKNOWN_OUTAGE: &str =
+pub(crate) const UNKNOWN_OUTAGE: &str =
     "No gap was measured before the fault, so the outage is unknown.";
 
 /// Follows the caption if the time until a new leader was measured.
@@ -41,9 +45,6 @@ const NEW_LEADER_CAPTION: &str = " *New leader*: mean time from the fault until 
 /// Follows the caption if a replica returned during the run.
 const CATCH_UP_CAPTION: &str = " *Catch-up*: mean time from the end of a fault until its replica has applied what it missed. \
     A trial with several faults counts with its longest such time, and > marks a lower bound.";
-
-/// A sentence mentions the new leader if the outage lasted this many times as long as the election.
-const LONGER_THAN_ELECTION: f64 = 1.5;
 
 /// Follows the caption if writes never resumed in a trial.
 const BOUNDS_CAPTION: &str = " A time with > is a lower bound: in the *unrecovered* trials, the end of the run cut the outage short.";
@@ -72,18 +73,6 @@ fn trial_gaps_ms(group: &Group<'_>) -> Vec<f64> {
     group.per_trial(Run::gap_after_faults_ms)
 }
 
-fn trial_outages_ms(group: &Group<'_>) -> Vec<f64> {
-    group.per_trial(|run| Some(run.outage()?.ms))
-}
-
-/// The number of trials in which writes never succeeded again. With any, the group's times are
-/// lower bounds.
-pub(crate) fn unrecovered_trials(group: &Group<'_>) -> usize {
-    group
-        .per_trial(|run| run.outage().filter(|outage| outage.is_unended))
-        .len()
-}
-
 /// The number of trials in which the fault stopped the writes.
 fn trials_with_outage(group: &Group<'_>) -> usize {
     group
@@ -96,25 +85,6 @@ pub(crate) fn is_outage(group: &Group<'_>) -> bool {
     trials_with_outage(group) > 0
 }
 
-/// Returns the mean of a column, if all valid trials have it.
-fn mean_of(group: &Group<'_>, column: Measurement) -> Option<f64> {
-    let values = group.per_trial(|run| run.config().measures.value(column));
-    if values.len() < group.included_runs.len() {
-        return None;
-    }
-    mean(&values)
-}
-
-/// Returns when a new leader was first seen, if the clients' outage lasted much longer.
-pub(crate) fn early_leader_ms(group: &Group<'_>) -> Option<f64> {
-    let ms = mean_of(group, Measurement::NewLeaderMs)?;
-    if outage_ms(group)?.value > LONGER_THAN_ELECTION * ms + FaultRow::JITTER_MS {
-        Some(ms)
-    } else {
-        None
-    }
-}
-
 /// Returns `more than ` if the group's outage times are only lower bounds.
 fn bound_prefix(group: &Group<'_>) -> &'static str {
     if unrecovered_trials(group) > 0 {
@@ -122,21 +92,6 @@ fn bound_prefix(group: &Group<'_>) -> &'static str {
     } else {
         ""
     }
-}
-
-/// Returns the longest time without a successful write, in milliseconds, as the mean of the trials.
-/// A lower bound is rounded down, and has no interval.
-pub(crate) fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
-    let trials = trial_outages_ms(group).into_iter().map(|ms| (ms, 1.0));
-    let mean = stats::rate(&trials.collect::<Vec<_>>())?;
-    if unrecovered_trials(group) == 0 {
-        return Some(mean);
-    }
-    Some(Estimate {
-        value: rounded(mean).rounded_down().value,
-        interval: None,
-        ..mean
-    })
 }
 
 /// Returns the shortest and the longest election timeout, in milliseconds.
@@ -244,6 +199,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     ]
     .concat();
     let mut table = context.table(TableId::Failover, &caption, &groups, &COLUMNS);
+    table
+        .notes
+        .extend(fault_times::rare_writes(&groups).map(Text::from));
     for &group in &groups {
         let trial_outages_ms = trial_outages_ms(group);
         let [mut mean, interval] = estimate(outage_ms(group));
@@ -358,12 +316,13 @@ pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
         "about"
     };
     Some(format!(
-        "After {fault}, no write succeeds for {bound_prefix} {ms} ms{}.{}",
+        "After {fault}, no write succeeds for {bound_prefix} {ms} ms{}.{}{}",
         text_if(
             has_several_faults(group),
             " (the mean of each trial's longest outage)"
         ),
-        new_leader_note(group)
+        new_leader_note(group),
+        fault_times::rare_writes_remark(&[group])
     ))
 }
 
@@ -414,6 +373,7 @@ fn sentences(context: &Context<'_>, sets: &[Vec<&Group<'_>>]) -> Option<String> 
             [group] => sentence(context, group),
             groups => Some(comparison_sentence(context, groups, sets.len() == 1)),
         };
+        let outages = outages.map(|text| text + &fault_times::rare_writes_remark(&known));
         outages.into_iter().chain(gaps_sentence(&unknown, &all))
     });
     texts.reduce(|text, next| format!("{text} {next}"))
@@ -555,7 +515,9 @@ pub(super) fn client_wait_notes(sides: [(&str, &Group<'_>); 2]) -> String {
         .iter()
         .filter_map(|(_, group)| retry_timeout_note(group));
     let sentence = format!(" A new leader was detected after {leaders}.");
-    text_if(!leaders.is_empty(), sentence) + &distinct(waits).concat()
+    text_if(!leaders.is_empty(), sentence)
+        + &distinct(waits).concat()
+        + &fault_times::rare_writes_remark(&sides.map(|(_, group)| group))
 }
 
 /// Returns the sentences that qualify a group's outage, each after a space.
@@ -574,28 +536,4 @@ fn explanation(group: &Group<'_>) -> String {
 fn new_leader_note(group: &Group<'_>) -> String {
     let sentence = |ms| format!(" A new leader was detected after {} ms.", sig3(ms));
     early_leader_ms(group).map_or(String::new(), sentence)
-}
-
-/// Returns a further sentence if the clients' time limit may explain an outage. A killed replica
-/// closes its connections, so no client waits for it.
-pub(super) fn retry_timeout_note(group: &Group<'_>) -> Option<String> {
-    if any_lost_quorum(group) {
-        return None;
-    }
-    let limit = group.config().attempt_limit_ms?;
-    let mut events = group.included_runs.iter().flat_map(|run| &run.events);
-    let may_hang =
-        events.any(|row| row.event == EventKind::Pause || row.event == EventKind::Partition);
-    // An attempt may have begun a little before the fault.
-    let reaches_retry_timeout = trial_outages_ms(group)
-        .iter()
-        .any(|ms| *ms >= 0.9 * limit as f64);
-    let may_explain_outage = reaches_retry_timeout || early_leader_ms(group).is_some();
-    if !may_hang || !may_explain_outage {
-        return None;
-    }
-    Some(format!(
-        " Clients wait up to {} ms for an unresponsive replica, even after a new leader is elected.",
-        count(limit)
-    ))
 }

@@ -17,6 +17,7 @@ use crate::number::{Number, mean};
 use crate::report::document::{Cell, Column, ColumnKind, Role, Table, TableId, Text, explanations};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
+use crate::report::wording::fault_times;
 use crate::report::wording::phrases::capitalized;
 use crate::stats::{self, Responses};
 
@@ -98,7 +99,10 @@ pub(crate) fn faults_table(context: &Context<'_>) -> Table {
         rows.extend(faults.iter().map(|trials| fault_row(group, trials)));
     }
     let caption = faults_caption(&rows);
-    let table = context.table(TableId::Faults, &caption, &groups, &FAULT_COLUMNS);
+    let mut table = context.table(TableId::Faults, &caption, &groups, &FAULT_COLUMNS);
+    table
+        .notes
+        .extend(fault_times::rare_writes(&groups).map(Text::from));
     Table { rows, ..table }
 }
 

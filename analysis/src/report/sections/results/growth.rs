@@ -15,6 +15,7 @@ use crate::number::{count, sig3, spread};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
+use crate::report::wording::fault_times;
 
 const CAPTION: &str = "\
 Send latency during maintenance tasks, in the first included trial. Medians are over the 1 s windows in which only that task ran, so a task under 1 s has none. Their ratios are \
@@ -147,6 +148,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let shown: Vec<Group<'_>> = all.iter().map(|(_, run)| Group::new(vec![run])).collect();
     let groups: Vec<&Group<'_>> = shown.iter().collect();
     let mut table = context.table(TableId::Growth, CAPTION, &groups, &columns());
+    table
+        .notes
+        .extend(fault_times::old_join_pauses(&groups).map(Text::from));
     for (group, run) in all {
         let without_task = measure_phase(run, None);
         for task in [None].into_iter().chain(Task::iter().map(Some)) {

@@ -1,16 +1,18 @@
 //! How long the maintenance tasks took, over all included trials.
 
 use strum::IntoEnumIterator as _;
+use telegraft_formats::workload::Targets;
 
 use super::{p99_ratio, runs_with_new_replicas};
 use crate::groups::group::Group;
 use crate::input::faults::maintenance::{Task, Took};
 use crate::lists::text_if;
 use crate::number::{Number, sig3, spread};
-use crate::report::document::{Cell, Column, Table, TableId};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::sections::results::faults::{BOUNDS_CAPTION, in_all, mean_cell};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
+use crate::report::wording::fault_times;
 
 const CAPTION: &str = "\
 A new replica has joined once it is a voter. A task that ran several times in a trial counts with its longest time.";
@@ -71,8 +73,22 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let caption = CAPTION.to_owned()
         + &text_if(has_ratios, RATIO_CAPTION)
         + &text_if(has_bounds, BOUNDS_CAPTION);
-    let table = context.table(TableId::Maintenance, &caption, &groups, &COLUMNS);
+    let mut table = context.table(TableId::Maintenance, &caption, &groups, &COLUMNS);
+    table
+        .notes
+        .extend(fault_times::old_join_pauses(&groups).map(Text::from));
+    table.notes.extend(idle_replicas_note(&groups));
     Table { rows, ..table }
+}
+
+/// Says that the clients keep their replicas, if they are spread over a cluster that grows.
+fn idle_replicas_note(groups: &[&Group<'_>]) -> Option<Text> {
+    let has_idle_replica = |group: &&Group<'_>| {
+        group.config().targets != Targets::Leader && !per_trial(group, &[Task::Join]).is_empty()
+    };
+    groups.iter().any(has_idle_replica).then(|| {
+        Text::plain("Added replicas get no clients, unless the clients send to the leader.")
+    })
 }
 
 /// Gives the longest time of these tasks in any trial: `takes up to 1.04 s`, or
@@ -93,5 +109,6 @@ pub(super) fn longest(groups: &[&Group<'_>], tasks: &[Task]) -> Option<String> {
 /// Says how long a new replica needed to become a voter, if any joined.
 pub(crate) fn join_sentence(groups: &[&Group<'_>]) -> Option<String> {
     let time = longest(groups, &[Task::Join, Task::Replace])?;
-    Some(format!("A new replica {time} to join."))
+    let remark = fault_times::old_join_remark(groups);
+    Some(format!("A new replica {time} to join.{remark}"))
 }

@@ -1,0 +1,80 @@
+//! A configuration's outage as sentences give it, and whether the clients' timeout explains it.
+
+use telegraft_formats::results::{EventKind, Measurement};
+
+use super::cells::rounded;
+use crate::groups::faults::any_lost_quorum;
+use crate::groups::group::Group;
+use crate::input::faults::outlasts_election;
+use crate::number::{count, mean};
+use crate::stats::{self, Estimate};
+
+pub(crate) fn trial_outages_ms(group: &Group<'_>) -> Vec<f64> {
+    group.per_trial(|run| Some(run.outage()?.ms))
+}
+
+/// The number of trials in which writes never succeeded again. With any, the group's times are
+/// lower bounds.
+pub(crate) fn unrecovered_trials(group: &Group<'_>) -> usize {
+    group
+        .per_trial(|run| run.outage().filter(|outage| outage.is_unended))
+        .len()
+}
+
+/// Returns the mean of a column, if all valid trials have it.
+pub(crate) fn mean_of(group: &Group<'_>, column: Measurement) -> Option<f64> {
+    let values = group.per_trial(|run| run.config().measures.value(column));
+    if values.len() < group.included_runs.len() {
+        return None;
+    }
+    mean(&values)
+}
+
+/// Returns when a new leader was first seen, if the clients' outage lasted much longer.
+pub(crate) fn early_leader_ms(group: &Group<'_>) -> Option<f64> {
+    let ms = mean_of(group, Measurement::NewLeaderMs)?;
+    if outlasts_election(outage_ms(group)?.value, ms) {
+        Some(ms)
+    } else {
+        None
+    }
+}
+
+/// Returns the longest time without a successful write, in milliseconds, as the mean of the trials.
+/// A lower bound is rounded down, and has no interval.
+pub(crate) fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
+    let trials = trial_outages_ms(group).into_iter().map(|ms| (ms, 1.0));
+    let mean = stats::rate(&trials.collect::<Vec<_>>())?;
+    if unrecovered_trials(group) == 0 {
+        return Some(mean);
+    }
+    Some(Estimate {
+        value: rounded(mean).rounded_down().value,
+        interval: None,
+        ..mean
+    })
+}
+
+/// Returns a further sentence if the clients' time limit may explain an outage. A killed replica
+/// closes its connections, so no client waits for it.
+pub(crate) fn retry_timeout_note(group: &Group<'_>) -> Option<String> {
+    if any_lost_quorum(group) {
+        return None;
+    }
+    let limit = group.config().attempt_limit_ms?;
+    let mut events = group.included_runs.iter().flat_map(|run| &run.events);
+    let may_hang =
+        events.any(|row| row.event == EventKind::Pause || row.event == EventKind::Partition);
+    // An attempt may have begun a little before the fault.
+    let reaches_retry_timeout = trial_outages_ms(group)
+        .iter()
+        .any(|ms| *ms >= 0.9 * limit as f64);
+    let may_explain_outage = reaches_retry_timeout || early_leader_ms(group).is_some();
+    if !may_hang || !may_explain_outage {
+        return None;
+    }
+    Some(format!(
+        " Clients wait up to {} ms for an unresponsive replica, even after a new leader is elected.",
+        count(limit)
+    ))
+}
