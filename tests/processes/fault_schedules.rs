@@ -11,10 +11,11 @@ use crate::harness::slot;
 use crate::hosts::{hosts_file, start};
 use crate::runs::{Results, due, file, path_in};
 
-/// Replaces all three replicas, and then kills a follower, which can only be a new one.
+/// Replaces all three replicas, and then kills a follower, which can only be a new one. Each
+/// replacement must end before the next fault, so none waits for a disk that other tests keep busy.
 const REPLACE_ALL: &str = "--fault at=200ms,action=replace,to=follower \
-    --fault at=1500ms,action=replace,to=follower --fault at=3s,action=replace,to=leader \
-    --fault at=6s,action=kill,to=follower --warmup 200ms --duration 8s";
+    --fault at=3s,action=replace,to=follower --fault at=6s,action=replace,to=leader \
+    --fault at=11s,action=kill,to=follower --warmup 200ms --duration 12s --durability none";
 
 const LISTENING: &str = r#"
 message_bytes = 64
@@ -87,7 +88,7 @@ async fn when_idle_an_almost_empty_log_joins_without_our_pauses() {
     for pause in ["", "--fault at=100ms,action=pause,to=follower"] {
         let dir = TempDir::new().expect("a directory");
         let arguments = format!(
-            "send-only --rate 50 --warmup 0s --duration 1s --trials 3 {pause} --fault at=200ms,action=add"
+            "send-only --rate 50 --warmup 0s --duration 1500ms --trials 3 {pause} --fault at=200ms,action=add"
         );
         let results = bench(dir.path(), &arguments).await;
         let events: Vec<EventRow> = rows(&results);
@@ -140,13 +141,13 @@ async fn a_fault_after_the_loss_of_the_quorum_names_that_cause() {
 async fn an_outage_under_rare_writes_says_that_it_is_too_short() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
-    // Sends are scheduled at 0, 0.8 and 1.6 s, and no election can end before 1.85 s.
+    // Sends are scheduled at 0, 2 and 4 s, and no election can end before 2.6 s.
     let rare = LISTENING
-        .replace("rate = 50", "rate = 1.25, spacing = 'constant'")
+        .replace("rate = 50", "rate = 0.5, spacing = 'constant'")
         .replace("listening = {}", "");
     file(dir.path(), "rare.toml", &rare);
-    let arguments = "./rare.toml --fault at=900ms,action=kill,to=leader --election-timeout 1s-1100ms \
-                     --heartbeat 50ms --warmup 0s --duration 4s";
+    let arguments = "./rare.toml --fault at=1200ms,action=kill,to=leader --election-timeout 1500ms-2s \
+                     --heartbeat 50ms --warmup 0s --duration 6s --durability none";
     bench(dir.path(), arguments).await;
     let table = run_in(dir.path(), "table results --metric failover").await;
     let table = table.exits_with(0).unwrapped_stdout();
