@@ -56,7 +56,7 @@ fn having<'g, 'a>(groups: &[&'g Group<'a>], applies: impl Fn(&Run) -> bool) -> V
 /// Says that outages are too short, if they began only with a write long after the fault.
 pub(crate) fn rare_writes(groups: &[&Group<'_>]) -> Option<TimingNote> {
     let affected = having(groups, |run| run.late_outage_ms().is_some());
-    let runs = affected.iter().flat_map(|group| &group.included_runs);
+    let runs = groups.iter().flat_map(|group| &group.included_runs);
     let delays_ms: Vec<f64> = runs
         .clone()
         .filter_map(|run| run.late_outage_ms())
