@@ -7,16 +7,16 @@ use telegraft_formats::workload::counted;
 use crate::input::run::Run;
 use crate::stats::NOISE;
 
-/// One kind of disturbance, with its worst case and the number of runs that it affected.
-pub(crate) struct Disturbance {
+/// One kind of cause, with its worst case and the number of runs that it affected.
+pub(crate) struct CauseSummary {
     pub(crate) worst: Cause,
     pub(crate) runs: usize,
     /// The arrival model of the worst run.
     pub(crate) arrival: ArrivalModel,
 }
 
-/// Returns one occurrence for each cause of these runs.
-pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Disturbance> {
+/// Returns one summary for each cause of these runs.
+pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<CauseSummary> {
     let mut disturbances: Vec<(Cause, Option<ArrivalModel>)> = Vec::new();
     for run in runs {
         // A saturated generator makes its run invalid, and invalid runs are reported separately.
@@ -27,7 +27,7 @@ pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Disturba
     disturbances.sort_by(|a, b| a.partial_cmp(b).expect("measurements are finite"));
     let describe = |same_cause: &[(Cause, Option<ArrivalModel>)]| {
         let (worst, arrival) = same_cause[same_cause.len() - 1];
-        Disturbance {
+        CauseSummary {
             worst,
             runs: same_cause.len(),
             arrival: arrival.unwrap_or(ArrivalModel::Closed),

@@ -7,7 +7,7 @@ use telegraft_formats::results::ArrivalModel;
 use telegraft_formats::results::cause::Cause;
 
 use super::warnings::advice;
-use crate::groups::causes::{Disturbance, summarise};
+use crate::groups::causes::{CauseSummary, summarise};
 use crate::groups::disturbance::{DisturbanceKind, drifting_runs, relevant_runs};
 use crate::groups::group::Group;
 use crate::groups::stalls::{Stall, stalls};
@@ -158,7 +158,7 @@ pub(super) fn short_noise_note(context: &Context<'_>) -> Option<String> {
 fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<DisturbedRuns<'c, 'a>> {
     let runs = || context.groups.iter().flat_map(relevant_runs);
     let mut all = Vec::new();
-    for Disturbance { worst, arrival, .. } in summarise(runs()) {
+    for CauseSummary { worst, arrival, .. } in summarise(runs()) {
         if let Some(kind) = DisturbanceKind::from_cause(worst) {
             let hit = runs().filter(|run| run.causes().iter().any(|cause| cause.is_like(worst)));
             let evidence = Evidence::Cause { worst, arrival };

@@ -61,10 +61,10 @@ pub(crate) fn sentences(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Str
 fn frequent_causes(context: &Context<'_>, group: &Group<'_>) -> Vec<Caveat> {
     let valid = group.included_runs.len();
     let mut caveats = Vec::new();
-    for occurrence in summarise(group.included_runs.iter().copied()) {
-        if occurrence.runs * 2 > valid {
-            let cause = occurrence.worst;
-            let trials = some_of(occurrence.runs, valid, "trial");
+    for summary in summarise(group.included_runs.iter().copied()) {
+        if summary.runs * 2 > valid {
+            let cause = summary.worst;
+            let trials = some_of(summary.runs, valid, "trial");
             let load = workload_and_load(context, group);
             let text = format!("In {trials} of {load}, {cause:#}.");
             caveats.push(Caveat { cause, text });
