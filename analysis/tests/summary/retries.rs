@@ -4,6 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use telegraft_formats::results::RunRow;
+use telegraft_formats::systems::{Promise, Promises};
+use telegraft_test_support::{ensure_column, set_cells};
 
 use super::{INTERVALS_HEADER, draft};
 use crate::fixtures::{Variant, steady_sweep};
@@ -32,10 +34,87 @@ fn retries_are_named_with_the_responses_and_the_remedy() {
     for part in [
         "clients made 4,500 retries",
         "4,480 with status 503 and 20 with a broken connection",
-        "ulimit -Hn",
+        "lower the load",
     ] {
         assert!(text.contains(part), "{text}");
     }
+}
+
+#[test]
+fn the_advice_fits_the_statuses_and_the_settings() {
+    type Case = (fn(&mut RunRow), fn(&Path), &'static [&'static str]);
+    const ADVICE: [&str; 5] = [
+        "--targets leader",
+        "--mailbox-size",
+        "ulimit",
+        "lower the load",
+        "logs",
+    ];
+    let cases: [Case; 10] = [
+        (
+            |row| use_own_program(row, "any"),
+            |dir| fail_with(dir, "503"),
+            &["--targets leader"],
+        ),
+        (
+            |row| use_own_program(row, "leader"),
+            |dir| fail_with(dir, "503"),
+            &["logs"],
+        ),
+        (
+            |row| use_own_program(row, "any"),
+            |dir| fail_with(dir, "500"),
+            &["logs"],
+        ),
+        (
+            |row| row.targets = "any".into(),
+            |dir| fail_with(dir, "503"),
+            &["lower the load"],
+        ),
+        (|_| {}, |dir| fill_mailbox(dir, "4"), &["--mailbox-size"]),
+        // The 64 clients cannot fill this mailbox.
+        (|_| {}, |dir| fill_mailbox(dir, "1000"), &["lower the load"]),
+        (
+            |row| row.durability = "unknown".into(),
+            |dir| fail_with(dir, "503"),
+            &["ulimit", "lower the load"],
+        ),
+        (|_| {}, |dir| fail_with(dir, "timeout"), &["lower the load"]),
+        (|_| {}, |dir| fail_with(dir, "refused"), &["logs"]),
+        (
+            |_| {},
+            |dir| fs::remove_file(dir.join("intervals.csv")).unwrap(),
+            &["logs"],
+        ),
+    ];
+    for (nth, (edit_row, edit_files, expected)) in cases.into_iter().enumerate() {
+        let text = warnings(edit_row, edit_files);
+        let mut found = ADVICE.to_vec();
+        found.retain(|advice| text.contains(advice));
+        assert_eq!(found, expected, "case {nth}: {text}");
+    }
+}
+
+fn use_own_program(row: &mut RunRow, targets: &str) {
+    row.system = "mine".into();
+    row.promises = Some(Promises::of(&[Promise::Stores, Promise::Numbers]));
+    row.targets = targets.into();
+}
+
+fn fail_with(dir: &Path, failure: &str) {
+    let row = format!("1,variant-0-t1,0,send,1,0,0,,,,{failure}:4500,0,4500,,,,");
+    fs::write(
+        dir.join("intervals.csv"),
+        format!("{INTERVALS_HEADER}\n{row}\n"),
+    )
+    .unwrap();
+}
+
+fn fill_mailbox(dir: &Path, size: &str) {
+    fail_with(dir, "503");
+    let runs = dir.join("runs.csv");
+    ensure_column(&runs, "mailbox_size");
+    set_cells(&runs, "mailbox_size", size, |line, _| line > 1);
 }
 
 #[test]

@@ -1,22 +1,41 @@
 //! The warnings on retries that the experiment does not explain.
 
-use telegraft_formats::results::Measurement;
 use telegraft_formats::results::cause::overload;
+use telegraft_formats::results::{Measurement, SettingValue};
 use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::Targets;
 
 use super::warnings::sweeps_rate;
 use crate::groups::faults::has_unplanned_election;
-use crate::input::failed_requests::FailedRequests;
+use crate::input::failed_requests::{FailedRequests, RequestFailure};
 use crate::input::run::{Run, sum};
-use crate::lists::listed;
+use crate::input::system::{has_system_file, is_default};
+use crate::lists::{distinct, join_non_empty, listed};
 use crate::number::count;
 use crate::report::wording::audience::Audience;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::some_of;
+use crate::report::wording::site;
 
 /// A run gets a warning from this many retries on, if they are also this share of its requests.
 const MIN_RETRIES: u64 = 10;
 const MIN_SHARE_OF_REQUESTS: f64 = 0.001;
+
+/// What a user can do about retries. The result files have the status of a failed request, but not
+/// its reason, so a remedy names only a possible cause.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
+enum Remedy {
+    #[strum(to_string = "If the followers return 503, use --targets leader.")]
+    TargetLeader,
+    #[strum(to_string = "A full mailbox rejects requests, so try a larger --mailbox-size.")]
+    LargerMailbox,
+    #[strum(to_string = "If the replicas are out of open files, raise their limit (ulimit -Hn).")]
+    MoreOpenFiles,
+    #[strum(to_string = "If the cluster is overloaded, lower the load.")]
+    LessLoad,
+    #[strum(to_string = "The replicas' logs may give the reason.")]
+    ReadLogs,
+}
 
 pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let low_file_limit = low_file_limit(&context.data.runs, audience);
@@ -56,9 +75,60 @@ fn unexplained_retries(context: &Context<'_>, audience: Audience) -> Option<Stri
     if !failures.is_empty() {
         text += &format!(" Failed requests: {}.", listed(failures, "and"));
     }
-    let advice = "If the replicas refuse connections, raise their limit of open files \
-                  (ulimit -Hn). Otherwise lower the load, or read their logs.";
-    Some(text + &audience.advice(advice))
+    let mut remedies = distinct(runs.iter().flat_map(|run| remedies(run)));
+    remedies.sort();
+    let advice = join_non_empty(remedies.iter().map(Remedy::to_string), " ");
+    Some(text + &audience.advice(&advice))
+}
+
+/// Returns the remedies that fit a run's failed requests and its settings.
+fn remedies(run: &Run) -> Vec<Remedy> {
+    let failures = run.failed_requests.clone().by_frequency();
+    // Earlier versions did not record how requests failed.
+    if failures.is_empty() {
+        return vec![Remedy::ReadLogs];
+    }
+    let row = run.config();
+    let asks_followers = row.replicas > 1 && row.targets.known() != Some(Targets::Leader);
+    // Telegraft checks the limit of open files before it starts a cluster on this machine.
+    let may_lack_files = !site::is_local(run);
+    let mut remedies = Vec::new();
+    for (failure, _) in failures {
+        match failure {
+            // Telegraft's own followers forward writes, but those of a user's program need not.
+            RequestFailure::Status(503) if has_system_file(row) && asks_followers => {
+                remedies.push(Remedy::TargetLeader);
+            }
+            RequestFailure::Status(503) if may_fill_mailbox(run) => {
+                remedies.push(Remedy::LargerMailbox);
+            }
+            RequestFailure::Status(503) if is_default(row) => {
+                remedies.extend(may_lack_files.then_some(Remedy::MoreOpenFiles));
+                remedies.push(Remedy::LessLoad);
+            }
+            RequestFailure::Status(504) | RequestFailure::Timeout => {
+                remedies.push(Remedy::LessLoad);
+            }
+            RequestFailure::Reset if may_lack_files => {
+                remedies.extend([Remedy::MoreOpenFiles, Remedy::ReadLogs]);
+            }
+            RequestFailure::Status(_) | RequestFailure::Refused | RequestFailure::Reset => {
+                remedies.push(Remedy::ReadLogs);
+            }
+        }
+    }
+    remedies
+}
+
+/// Whether the clients could have more requests in flight than a replica's mailbox holds.
+fn may_fill_mailbox(run: &Run) -> bool {
+    let line = run.line();
+    let Some(SettingValue::Number(size)) = Setting::MailboxSize.of(line) else {
+        return false;
+    };
+    // An open loop has no fixed number of clients.
+    let connections = line.measures.value(Measurement::ConnectionsUsed);
+    connections.unwrap_or(line.clients as f64) > size
 }
 
 fn retries(run: &Run) -> u64 {
