@@ -50,7 +50,7 @@ Exit codes:
 /// Find the highest rate that still meets the workload's SLO.
 ///
 /// An SLO sets limits, such as a p99 of 100 ms for sends. The search doubles the rate until the SLO is missed, and then
-/// bisects. The result is the median of several searches.
+/// bisects. That gives one estimate. The result is the median of several estimates.
 ///
 /// Each probe runs one rate on a new cluster, for 5 s after a 1 s warm-up, and audits the messages. Shorter probes overestimate
 /// the rate, because queues absorb a brief overload. The workload's own rates and the `ok_per_s` of its SLO are ignored. Users
@@ -128,7 +128,7 @@ struct SearchArgs {
     /// Highest rate to try, in ops/s.
     #[arg(long, value_name = "RATE", value_parser = args::rate)]
     max_rate: Option<f64>,
-    /// Number of searches. The result is their median.
+    /// Number of estimates. The result is their median.
     #[arg(long, value_name = "N", default_value_t = 3)]
     repeats: usize,
     /// Precision of the search, such as 5% or 0.05.
@@ -209,7 +209,7 @@ fn run_sizes(job: Job, sizes: &[usize], report: ReportArgs) -> Result<Exit, Fail
         }
     }
     if results.iter().any(|result| result.interrupted) {
-        say!("Interrupted. The results have the finished searches.");
+        say!("Interrupted. The results have the finished estimates.");
     }
     let details_command = publish::report_command(std::slice::from_ref(&directory), &["--details"]);
     let published = draft(&inputs).map_err(Failure::from);

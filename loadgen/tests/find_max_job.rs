@@ -338,6 +338,31 @@ async fn an_operation_that_was_never_scheduled_does_not_miss_its_slo() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_rate_from_too_few_samples_for_the_slo_is_marked() {
+    let url = start_server(100_000.0).await;
+    // The probe has 50 sends: enough for a p95, but not for a p99.
+    let bound = Some(Duration::from_secs(60));
+    for (slo_p95, slo_p99) in [(bound, None), (None, bound)] {
+        let dir = TempDir::new().unwrap();
+        let job = Job {
+            max_per_s: Some(50.0),
+            slo_p95,
+            slo_p99,
+            ..job(&dir, WORKLOAD, &url, Duration::from_secs(1))
+        };
+        let outcome = run(job, pending()).await.unwrap();
+        let text = outcome.text();
+        let json: serde_json::Value = serde_json::from_str(&outcome.json()).unwrap();
+        // A busy machine may fail the first probe, which leaves too few samples for any SLO.
+        if slo_p99.is_some() || json["max_rate_per_s"] == 50.0 {
+            assert_eq!(json["too_few_samples"], slo_p99.is_some(), "{text}");
+            let mark = "of send, and a p99 needs 100. Use a longer --duration";
+            assert_eq!(text.contains(mark), slo_p99.is_some(), "{text}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_interrupted_search_keeps_its_probes() {
     let url = start_server(100_000.0).await;
     let dir = TempDir::new().unwrap();

@@ -30,6 +30,9 @@ pub(crate) enum Distortion {
     NotAudited,
     #[strum(to_string = "may be distorted by {0}")]
     Disturbance(DisturbanceKind),
+    /// Concerns only the highest rate of a search.
+    #[strum(to_string = "too few samples for the SLO's percentile")]
+    FewProbeSamples,
     /// This and the next two concern only a user's table of runs.
     #[strum(to_string = "over 1 % of the operations failed")]
     HighErrorRate,

@@ -1,12 +1,15 @@
 //! The result of `find-max` for one configuration, which has a directory of its own.
 
-use telegraft_formats::results::ProbeRow;
 use telegraft_formats::results::cause::Cause;
-use telegraft_formats::results::searches::{self, MAX_PROBES, Search, UNSTABLE_SPREAD};
+use telegraft_formats::results::searches::{
+    self, FewSamples, MAX_PROBES, Median, Search, UNSTABLE_SPREAD,
+};
+use telegraft_formats::results::{ProbeRow, RunRow};
 use telegraft_formats::suite::goals;
 
 use super::distortion::Distortion;
 use super::disturbance::DisturbanceKind;
+use super::group::Group;
 use crate::input::audit_row::is_violation;
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
@@ -19,9 +22,9 @@ pub(crate) enum Cap {
     Probes,
     #[strum(to_string = "the search tried no higher rate")]
     MaxRate,
-    #[strum(to_string = "above that, the generator could not keep up")]
+    #[strum(to_string = "the search stopped where the generator could not keep up")]
     Generator,
-    #[strum(to_string = "above that, all connections were busy")]
+    #[strum(to_string = "the search stopped where all connections were busy")]
     Connections,
 }
 
@@ -38,11 +41,11 @@ pub(crate) enum SearchCaveat {
     Distorted(Distortion),
 }
 
-/// The repeated searches of one configuration.
+/// The search of one configuration.
 pub(crate) struct Capacity<'a> {
     pub(crate) source: &'a Source,
     pub(crate) runs: Vec<&'a Run>,
-    /// The finished searches, in ascending order of their rates.
+    /// The bisections of the finished estimates, in ascending order of their rates.
     pub(crate) searches: Vec<Search<'a>>,
 }
 
@@ -55,7 +58,7 @@ pub(crate) fn capacities(data: &Data) -> Vec<Capacity<'_>> {
         .collect()
 }
 
-/// Counts the probes that belong to finished searches. An audit violation invalidates all.
+/// Counts the probes that belong to finished estimates. An audit violation invalidates all.
 fn finished_probes(source: &Source, runs: &[&Run]) -> usize {
     if runs.iter().any(|run| is_violation(&run.config().audit)) {
         return 0;
@@ -81,32 +84,46 @@ impl<'a> Capacity<'a> {
         }
     }
 
+    /// Returns the first run as a group, from which the settings of the search can be read.
+    pub(crate) fn first_probe(&self) -> Option<Group<'a>> {
+        Some(Group::new(vec![*self.runs.first()?]))
+    }
+
     pub(crate) fn run(&self, probe: &ProbeRow) -> Option<&'a Run> {
         let mut runs = self.runs.iter().copied();
         runs.find(|run| run.config().trial as usize == probe.nth)
     }
 
-    /// Returns the search with the median rate, which is the reported result.
-    pub(crate) fn median(&self) -> Option<&Search<'a>> {
-        self.searches.get(self.searches.len().checked_sub(1)? / 2)
+    /// Returns the median of the estimates, which is the reported result.
+    fn median(&self) -> Option<Median<'_, Search<'a>>> {
+        let is_lower_bound = |estimate: &Search<'_>| self.cap_of(estimate).is_some();
+        searches::median(
+            &self.searches,
+            |estimate| estimate.rate_per_s,
+            is_lower_bound,
+        )
     }
 
     /// Returns the highest rate. It is 0 if no rate meets the SLO, and `None` if that is unknown.
     pub(crate) fn rate_per_s(&self) -> Option<f64> {
         let median = self.median()?;
-        let is_judged =
-            median.rate_per_s > 0.0 || median.lowest_failing.is_some_and(|probe| probe.valid);
-        if is_judged {
-            Some(median.rate_per_s)
-        } else {
-            None
+        let is_judged = median.rate_per_s > 0.0 || self.cap_of(median.limiting).is_none();
+        is_judged.then_some(median.rate_per_s)
+    }
+
+    /// Returns the lowest rate that missed the SLO in the median estimate. A lower bound has none.
+    pub(crate) fn lowest_failing_per_s(&self) -> Option<f64> {
+        let estimate = self.median()?.limiting;
+        if self.cap_of(estimate).is_some() {
+            return None;
         }
+        Some(estimate.lowest_failing?.rate_per_s)
     }
 
     pub(crate) fn rates_per_s(&self) -> Vec<f64> {
         self.searches
             .iter()
-            .map(|search| search.rate_per_s)
+            .map(|estimate| estimate.rate_per_s)
             .collect()
     }
 
@@ -117,10 +134,17 @@ impl<'a> Capacity<'a> {
     /// Returns the reason if the highest rate is only a lower bound.
     pub(crate) fn cap(&self) -> Option<Cap> {
         let median = self.median().filter(|median| median.rate_per_s > 0.0)?;
-        match median.lowest_failing {
-            _ if median.probes.len() == MAX_PROBES => Some(Cap::Probes),
+        self.cap_of(median.limiting)
+    }
+
+    /// Returns the reason if one estimate is only a lower bound.
+    fn cap_of(&self, estimate: &Search<'_>) -> Option<Cap> {
+        match estimate.lowest_failing {
+            _ if estimate.probes.len() == MAX_PROBES => Some(Cap::Probes),
             None => Some(Cap::MaxRate),
             Some(probe) if !probe.valid => Some(Cap::Generator),
+            // More connections would not help at the lowest rate.
+            Some(_) if estimate.rate_per_s == 0.0 => None,
             Some(probe) => {
                 let mut causes = self.run(probe)?.causes().into_iter();
                 if causes.any(|cause| matches!(cause, Cause::Connections(..))) {
@@ -143,15 +167,29 @@ impl<'a> Capacity<'a> {
         caveats
     }
 
+    /// Says which samples the probe at the highest rate lacked.
+    pub(crate) fn few_samples(&self) -> Option<FewSamples> {
+        let lines = self.runs.iter().flat_map(|run| &run.rows);
+        let rows: Vec<&RunRow> = lines.map(|line| &**line).collect();
+        let source = self.source;
+        searches::few_samples(self.rate_per_s()?, &source.probes, &source.workloads, &rows)
+    }
+
+    /// Returns the reasons to mark the highest rate.
+    pub(crate) fn distortions(&self) -> Vec<Distortion> {
+        let few_samples = self.few_samples().map(|_| Distortion::FewProbeSamples);
+        self.disturbances().into_iter().chain(few_samples).collect()
+    }
+
     /// Returns the outside disturbances of the probes that failed. Such a probe might have passed on
     /// an idle machine. Other causes, such as an overload, are what a search looks for.
-    pub(crate) fn distortions(&self) -> Vec<Distortion> {
+    pub(crate) fn disturbances(&self) -> Vec<Distortion> {
         if self.rate_per_s().is_none() {
             return Vec::new();
         }
-        let failed_probes = self.searches.iter().flat_map(|search| {
-            let probes = search.probes.iter();
-            probes.filter(|probe| probe.rate_per_s > search.rate_per_s)
+        let failed_probes = self.searches.iter().flat_map(|estimate| {
+            let probes = estimate.probes.iter();
+            probes.filter(|probe| probe.rate_per_s > estimate.rate_per_s)
         });
         let runs: Vec<&Run> = failed_probes.filter_map(|probe| self.run(probe)).collect();
         let causes = runs.iter().flat_map(|run| run.causes());

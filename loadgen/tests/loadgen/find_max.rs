@@ -203,6 +203,66 @@ fn a_rate_limited_by_the_generator_is_a_lower_bound() {
     }
 }
 
+/// Searches a system whose limit changes with each estimate. Each limit is a rate, and whether it
+/// is the generator's.
+fn find_with_limits(limits: [(f64, bool); 3]) -> FoundMax {
+    let options = Options {
+        precision: 0.1,
+        ..starting_at(1_000.0)
+    };
+    // The numbers of probes after which the finished estimates ended.
+    let mut ends = Vec::new();
+    let mut found = None;
+    for repeats in 1..=limits.len() {
+        let so_far = find(Options { repeats, ..options }, |rate, nth| {
+            let (limit, is_generator) = limits[ends.partition_point(|end| *end < nth)];
+            if rate > limit && is_generator {
+                saturated_probe(rate)
+            } else {
+                valid_probe(rate, rate <= limit)
+            }
+        });
+        ends.push(so_far.probes.len());
+        found = Some(so_far);
+    }
+    found.unwrap()
+}
+
+#[test]
+fn the_median_is_exact_only_if_raising_the_lower_bounds_cannot_change_it() {
+    for (limits, expected) in [
+        (
+            [(1_000.0, true), (2_000.0, false), (3_000.0, false)],
+            Limit::Generator,
+        ),
+        (
+            [(1_000.0, false), (2_000.0, true), (3_000.0, false)],
+            Limit::Generator,
+        ),
+        (
+            [(1_000.0, false), (2_000.0, false), (3_000.0, true)],
+            Limit::Slo,
+        ),
+        // The last two estimates are equal, so their order must not matter.
+        (
+            [(1_000.0, false), (2_000.0, true), (2_000.0, false)],
+            Limit::Slo,
+        ),
+        (
+            [(1_000.0, false), (2_000.0, false), (2_000.0, true)],
+            Limit::Slo,
+        ),
+        (
+            [(1_000.0, false), (2_000.0, true), (2_000.0, true)],
+            Limit::Generator,
+        ),
+    ] {
+        let found = find_with_limits(limits);
+        assert!((1_800.0..=2_000.0).contains(&found.max_rate), "{found}");
+        assert_eq!(found.limited_by, expected, "{limits:?}: {found}");
+    }
+}
+
 #[test]
 fn a_rate_is_probed_again_after_the_generator_failed_once() {
     let mut tried = Vec::new();

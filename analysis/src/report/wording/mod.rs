@@ -7,6 +7,7 @@
 //! | `description/` | what an output says about its experiment |
 //! | `load.rs` | offered rates, replays, think times and polls |
 //! | `cpu_limit.rs` | the note on latencies under a CPU limit |
+//! | `searches.rs` | the names and the precision of the highest rates of `find-max` |
 //! | `machine.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | the test environment and its limits |
 //! | `cells.rs`, `audit.rs`, `units.rs` | cells of tables |
 //! | `consistency_verdict.rs` | the verdict on consistency |
@@ -33,6 +34,7 @@ pub(crate) mod load;
 pub(crate) mod machine;
 pub(crate) mod minor_flaws;
 pub(crate) mod phrases;
+pub(crate) mod searches;
 pub(crate) mod site;
 pub(crate) mod slo_misses;
 pub(crate) mod trials;

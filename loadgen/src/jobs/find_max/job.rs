@@ -23,7 +23,7 @@ use telegraft_generator::engine::Stop;
 pub use super::outcome::SearchResult;
 use super::outcome::title;
 use super::probing::{EarlyEnd, ProbeCluster, ProbeLog, Prober};
-use super::{MAX_RATE_PER_S, MIN_RATE_PER_S, Options, search};
+use super::{MAX_RATE_PER_S, MIN_RATE_PER_S, Options, search_with};
 use crate::check::interface::PeerLinks;
 use crate::hosts::overview::{PlannedCluster, warn_of_timeouts};
 use crate::hosts::programs::Upload;
@@ -43,7 +43,7 @@ pub const DURATION: Duration = Duration::from_secs(5);
 pub const WARMUP: Duration = Duration::from_secs(1);
 /// The default rate of the first probe if the workload has none, in operations per second.
 pub const START_PER_S: f64 = 500.0;
-/// The typical number of probes in one search.
+/// The typical number of probes for one estimate.
 const TYPICAL_PROBES: u32 = 10;
 /// How long open operations may take after a probe's window. A probe above the highest rate always
 /// has a backlog. One that takes longer than this has missed the SLO already, so there is no reason
@@ -123,7 +123,7 @@ pub struct SizeResults {
     /// The directory that has a result directory for each size.
     pub directory: PathBuf,
     /// The cluster sizes that have begun. After an interruption, each has the result of its
-    /// finished searches.
+    /// finished estimates.
     pub sizes: Vec<SearchResult>,
 }
 
@@ -167,7 +167,7 @@ async fn interleave(job: Job, sizes: &[usize], stop: &Stop) -> Result<SizeResult
             let replicas = configuration.task.replicas;
             if !job.quiet {
                 say!(
-                    "Search {round} of {} with {}:",
+                    "Estimate {round} of {} with {}:",
                     job.repeats,
                     counted(replicas, "replica")
                 );
@@ -397,7 +397,7 @@ impl SearchConfiguration {
         Ok(context)
     }
 
-    /// Continues until `repeats` searches are finished.
+    /// Continues until `repeats` estimates are finished.
     async fn search_until(
         &mut self,
         repeats: usize,
@@ -508,15 +508,15 @@ impl SearchTask {
             prober.calibrate_durations(self.explicit).await?;
         }
         let probe = async |rate, nth| prober.probe(rate, nth).await;
-        let search_result = search(self.options, probe).await;
+        let search_result = search_with(self.options, probe).await;
         prober.progress.finish();
         let mut notes = prober.log.notes.clone();
         let violated = matches!(search_result, Err(EarlyEnd::Violated));
         let interrupted = matches!(search_result, Err(EarlyEnd::Interrupted))
             || (violated && context.stop.is_stopped());
         let found = match search_result {
-            Ok(mut found) => {
-                notes.extend(prober.explain(&mut found));
+            Ok(found) => {
+                notes.extend(prober.warnings(&found));
                 Some(found)
             }
             Err(EarlyEnd::Violated | EarlyEnd::Interrupted) => None,

@@ -9,7 +9,8 @@
 //! begins with a bracket around the first estimate, which grows until one end meets the SLO and the
 //! other misses it. No estimate uses the probes of another. The result is the median of the
 //! estimates; of an even number, the lower of the two in the middle, because that is a rate that
-//! met the SLO. If the highest estimate is more than [`UNSTABLE_SPREAD`] times the lowest, the
+//! met the SLO. It is a lower bound if raising the estimates that are lower bounds could change it.
+//! If the highest estimate is more than [`UNSTABLE_SPREAD`] times the lowest, the
 //! result is called unstable.
 //!
 //! ⚠ Reports tell the estimates apart by the order of the rates (`results/searches.rs` in
@@ -23,6 +24,7 @@ mod report;
 pub use report::table;
 use serde::Serialize;
 pub use telegraft_formats::results::ProbeRow;
+use telegraft_formats::results::searches;
 #[doc(inline)]
 pub use telegraft_formats::results::searches::{GENERATOR_TRIES, MAX_PROBES, UNSTABLE_SPREAD};
 
@@ -125,6 +127,28 @@ struct Estimate {
     limit: Limit,
 }
 
+impl Estimate {
+    fn is_lower_bound(&self) -> bool {
+        !matches!(self.limit, Limit::Slo | Limit::MinRate)
+    }
+}
+
+/// A probe, with what its row does not record.
+struct Probed {
+    row: ProbeRow,
+    /// Whether operations waited because the generator had too few connections.
+    lacked_connections: bool,
+}
+
+impl From<ProbeRow> for Probed {
+    fn from(row: ProbeRow) -> Self {
+        Probed {
+            row,
+            lacked_connections: false,
+        }
+    }
+}
+
 /// Searches the highest rate. `probe` makes one run, given its rate and its number, from 1.
 ///
 /// # Panics
@@ -135,6 +159,14 @@ struct Estimate {
 pub async fn search<E>(
     options: Options,
     probe: impl AsyncFnMut(f64, usize) -> Result<ProbeRow, E>,
+) -> Result<FoundMax, E> {
+    search_with(options, probe).await
+}
+
+/// Like [`search`], for probes that may know more than their rows.
+async fn search_with<R: Into<Probed>, E>(
+    options: Options,
+    probe: impl AsyncFnMut(f64, usize) -> Result<R, E>,
 ) -> Result<FoundMax, E> {
     if let Err(error) = options.check() {
         panic!("the options are checked before: {error}");
@@ -196,7 +228,7 @@ struct Search<P> {
     probes: Vec<ProbeRow>,
 }
 
-impl<E, P: AsyncFnMut(f64, usize) -> Result<ProbeRow, E>> Search<P> {
+impl<R: Into<Probed>, E, P: AsyncFnMut(f64, usize) -> Result<R, E>> Search<P> {
     /// Probes a rate, again if the generator could not keep up. Returns `Limit::Probes` if no probe
     /// is left.
     async fn probe_rate(&mut self, rate: f64) -> Result<RateResult, E> {
@@ -204,11 +236,14 @@ impl<E, P: AsyncFnMut(f64, usize) -> Result<ProbeRow, E>> Search<P> {
             if self.probes.len() == MAX_PROBES {
                 return Ok(RateResult::Fails(Limit::Probes));
             }
-            let probe = (self.probe)(rate, self.probes.len() + 1).await?;
-            let ProbeRow { valid, meets, .. } = probe;
-            self.probes.push(probe);
+            let probe: Probed = (self.probe)(rate, self.probes.len() + 1).await?.into();
+            let ProbeRow { valid, meets, .. } = probe.row;
+            self.probes.push(probe.row);
             match (valid, meets) {
                 (true, true) => return Ok(RateResult::Meets),
+                (true, false) if probe.lacked_connections => {
+                    return Ok(RateResult::Fails(Limit::Connections));
+                }
                 (true, false) => return Ok(RateResult::Fails(Limit::Slo)),
                 (false, _) => {}
             }
@@ -246,7 +281,7 @@ impl<E, P: AsyncFnMut(f64, usize) -> Result<ProbeRow, E>> Search<P> {
                     if rate <= MIN_RATE_PER_S || limit == Limit::Probes =>
                 {
                     let limit = match limit {
-                        Limit::Slo => Limit::MinRate,
+                        Limit::Slo | Limit::Connections => Limit::MinRate,
                         _ => limit,
                     };
                     return Ok(Estimate { rate: 0.0, limit });
@@ -276,22 +311,26 @@ impl<E, P: AsyncFnMut(f64, usize) -> Result<ProbeRow, E>> Search<P> {
 
     /// Combines the estimates into the result.
     fn conclude(self, estimates: &[Estimate]) -> FoundMax {
-        let mut sorted = estimates.to_vec();
-        sorted.sort_by(|a, b| a.rate.total_cmp(&b.rate));
-        let median = sorted[(sorted.len() - 1) / 2];
-        let lowest = sorted[0].rate;
-        let highest = sorted[sorted.len() - 1].rate;
+        let median = searches::median(
+            estimates,
+            |estimate| estimate.rate,
+            Estimate::is_lower_bound,
+        );
+        let median = median.expect("a search has a first estimate");
+        let rates: Vec<f64> = estimates.iter().map(|estimate| estimate.rate).collect();
+        let lowest = rates.iter().copied().fold(f64::INFINITY, f64::min);
+        let highest = rates.iter().copied().fold(0.0, f64::max);
         let spread = if lowest == highest {
             1.0
         } else {
             highest / lowest
         };
         FoundMax {
-            estimates: estimates.iter().map(|estimate| estimate.rate).collect(),
-            max_rate: median.rate,
+            estimates: rates,
+            max_rate: median.rate_per_s,
             spread,
             unstable: spread > UNSTABLE_SPREAD,
-            limited_by: median.limit,
+            limited_by: median.limiting.limit,
             probes: self.probes,
         }
     }

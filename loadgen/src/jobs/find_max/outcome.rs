@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 
 use serde::Serialize;
+use telegraft_formats::results::searches::{FewSamples, few_samples};
 use telegraft_formats::results::{ProbeRow, ResultDir, RunRow};
 use telegraft_formats::suite::{Suite, goals, inline_workloads};
 use telegraft_formats::systems::System;
-use telegraft_formats::workload::counted;
+use telegraft_formats::workload::{Workload, counted};
 
 use super::report::table_with;
 use super::{FoundMax, Limit};
@@ -44,10 +45,15 @@ pub struct SearchResult {
 impl SearchResult {
     /// Returns the result and a table of all probes.
     pub fn text(&self) -> String {
-        let result = match &self.found {
+        let mut result = match &self.found {
             Some(found) => found.to_string(),
             None => "the search stopped before it found a rate".to_owned(),
         };
+        if let Some(few) = self.few_samples() {
+            result += &format!(
+                "\n⚠ too few samples: the probe at this rate had {few}. Use a longer --duration"
+            );
+        }
         let table = if self.probes.is_empty() {
             String::new()
         } else {
@@ -71,11 +77,22 @@ impl SearchResult {
         }
     }
 
+    /// Returns the probes' workload with its SLO; none if the result directory cannot be read.
+    fn workloads(&self) -> Vec<Workload> {
+        inline_workloads(&self.directory.join("suite.toml").to_string_lossy()).unwrap_or_default()
+    }
+
+    fn few_samples(&self) -> Option<FewSamples> {
+        let highest_per_s = self.found.as_ref()?.max_rate;
+        let runs = self.runs();
+        let rows: Vec<&RunRow> = runs.iter().collect();
+        few_samples(highest_per_s, &self.probes, &self.workloads(), &rows)
+    }
+
     /// Returns the table of the probes. Percentiles other than p50, p99 and p99.9 come from the
     /// result directory, and are left out if it cannot be read.
     fn table(&self) -> String {
-        let workloads = inline_workloads(&self.directory.join("suite.toml").to_string_lossy());
-        table_with(&self.probes, &workloads.unwrap_or_default(), &self.runs())
+        table_with(&self.probes, &self.workloads(), &self.runs())
     }
 
     /// Returns the result and all probes as a JSON object in one line.
@@ -90,6 +107,7 @@ impl SearchResult {
             estimates_per_s: found.map_or(&[], |found| &found.estimates),
             spread: found.map(|found| found.spread),
             unstable: found.map(|found| found.unstable),
+            too_few_samples: found.map(|_| self.few_samples().is_some()),
             interrupted: self.interrupted,
             violated: self.violated,
             directory: &self.directory.to_string_lossy(),
@@ -110,6 +128,7 @@ struct JsonOutcome<'a> {
     estimates_per_s: &'a [f64],
     spread: Option<f64>,
     unstable: Option<bool>,
+    too_few_samples: Option<bool>,
     interrupted: bool,
     violated: bool,
     directory: &'a str,

@@ -13,7 +13,7 @@ use telegraft_generator::driver::telegraft::target::TargetCluster;
 use telegraft_generator::{audit, engine};
 
 use super::job::DRAIN;
-use super::{FoundMax, Limit, ProbeRow};
+use super::{FoundMax, Limit, ProbeRow, Probed};
 use crate::jobs::bench::runner::Runner;
 use crate::jobs::load::{pilot_on_target, run_on_target};
 use crate::jobs::machines::JobContext;
@@ -63,7 +63,7 @@ pub(super) struct Prober {
     pub(super) log: ProbeLog,
 }
 
-/// What the searches of one configuration have learnt so far. The next search continues from it.
+/// What the search of one configuration has learnt so far. The next estimate continues from it.
 #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
 pub(in crate::jobs) struct ProbeLog {
     /// The warm-up and the duration that the pilot run chose.
@@ -76,30 +76,25 @@ pub(in crate::jobs) struct ProbeLog {
     pub(super) not_audited: usize,
     /// Lines for the terminal.
     pub(super) notes: Vec<String>,
-    /// What limited or disturbed the probes, each with its rate.
-    causes: Vec<(f64, Cause)>,
+    /// What limited or disturbed the probes, each with its probe's number.
+    causes: Vec<(usize, Cause)>,
 }
 
 impl Prober {
-    /// Marks the generator's connections as the limit if the next higher rate had too few. Returns
-    /// a warning for each other cause outside the cluster.
-    pub(super) fn explain(&self, found: &mut FoundMax) -> Vec<String> {
+    /// Returns a warning for each cause outside the cluster.
+    pub(super) fn warnings(&self, found: &FoundMax) -> Vec<String> {
         let mut warnings = Vec::new();
-        let lowest_failing_rate = self
-            .log
-            .probes
-            .iter()
-            .filter(|probe| !probe.meets && probe.rate_per_s > found.max_rate)
-            .map(|probe| probe.rate_per_s)
-            .reduce(f64::min);
+        let failed = self.log.probes.iter().filter(|probe| !probe.meets);
+        let limiting = failed
+            .filter(|probe| {
+                found.limited_by == Limit::Connections && self.lacked_connections(probe)
+            })
+            .min_by(|a, b| a.rate_per_s.total_cmp(&b.rate_per_s));
         let mut reported: Vec<Cause> = Vec::new();
-        for &(rate, cause) in &self.log.causes {
+        for &(nth, cause) in &self.log.causes {
+            let rate = self.log.probes[nth - 1].rate_per_s;
             let is_limit = matches!(cause, Cause::Connections(..))
-                && Some(rate) == lowest_failing_rate
-                && found.limited_by == Limit::Slo;
-            if is_limit {
-                found.limited_by = Limit::Connections;
-            }
+                && limiting.is_some_and(|probe| probe.nth == nth);
             // Far above the highest rate, every probe is overloaded.
             let is_overload = matches!(
                 cause,
@@ -119,7 +114,12 @@ impl Prober {
         warnings
     }
 
-    /// Sets the probes' warm-up and duration to what the system needs. The first search finds them
+    fn lacked_connections(&self, probe: &ProbeRow) -> bool {
+        let mut causes = self.log.causes.iter();
+        causes.any(|(nth, cause)| *nth == probe.nth && matches!(cause, Cause::Connections(..)))
+    }
+
+    /// Sets the probes' warm-up and duration to what the system needs. The first round finds them
     /// with a pilot run.
     pub(super) async fn calibrate_durations(
         &mut self,
@@ -183,12 +183,20 @@ impl Prober {
     }
 
     /// Makes the `nth` probe, from 1: one run at `rate`.
-    pub(super) async fn probe(&mut self, rate: f64, nth: usize) -> Result<ProbeRow, EarlyEnd> {
+    pub(super) async fn probe(&mut self, rate: f64, nth: usize) -> Result<Probed, EarlyEnd> {
         // Each round repeats the search from its first probe. The search is deterministic, so it
         // asks for the same rates again, and the log has their results.
-        if let Some(earlier) = self.log.probes.get(nth - 1) {
-            return Ok(earlier.clone());
-        }
+        let row = match self.log.probes.get(nth - 1) {
+            Some(earlier) => earlier.clone(),
+            None => self.run_probe(rate, nth).await?,
+        };
+        Ok(Probed {
+            lacked_connections: self.lacked_connections(&row),
+            row,
+        })
+    }
+
+    async fn run_probe(&mut self, rate: f64, nth: usize) -> Result<ProbeRow, EarlyEnd> {
         if self.context.stop.is_stopped() {
             return Err(EarlyEnd::Interrupted);
         }
@@ -234,7 +242,7 @@ impl Prober {
         self.log.probes.push(probe.clone());
         self.log
             .causes
-            .extend(causes(&result.line).into_iter().map(|cause| (rate, cause)));
+            .extend(causes(&result.line).into_iter().map(|cause| (nth, cause)));
         self.log.not_audited += usize::from(audit_impossible);
         if violated || audit_impossible {
             self.log.notes.extend(result.notes);

@@ -24,9 +24,9 @@ impl fmt::Display for FoundMax {
                  {GENERATOR_ADVICE}, or a longer --duration"
             ),
             Limit::Generator => format!(
-                "at least {met}: above that, the load generator could not keep up. {GENERATOR_ADVICE}"
+                "at least {met}: the search stopped where the load generator could not keep up. {GENERATOR_ADVICE}"
             ),
-            Limit::Connections => format!("at least {met}: above that, all connections were busy"),
+            Limit::Connections => format!("at least {met}: the search stopped where all connections were busy"),
             Limit::MaxRate => format!("at least {met}: the search stops at --max-rate"),
             Limit::MinRate => "no rate meets the SLO".to_owned(),
             Limit::Probes => format!("at least {met}: {MAX_PROBES} probes did not find the limit"),

@@ -25,10 +25,11 @@ const DIGITS: usize = 9;
 
 /// Columns that were added to the end of released tables. They follow the extra columns, because
 /// scripts may read those by position.
-const APPENDED_COLUMNS: [(TableId, &str); 9] = [
+const APPENDED_COLUMNS: [(TableId, &str); 10] = [
     (TableId::Actors, "ops_per_s_95"),
     (TableId::Actors, "heartbeat_95_ms"),
     (TableId::Actors, "p99_95_ms"),
+    (TableId::Capacity, "lowest_failing_per_s"),
     (TableId::Configurations, "fault"),
     (TableId::Configurations, "variant"),
     (TableId::Efficiency, "memory_mb"),

@@ -1,11 +1,8 @@
 //! The highest rates that `find-max` found, side by side.
 
 use telegraft_formats::results::SettingValue;
-use telegraft_formats::settings::Setting;
 
 use super::sweep::command_paths;
-use crate::groups::group::Group;
-use crate::groups::id::in_macro;
 use crate::groups::key::Key;
 use crate::groups::search::{Capacity, SearchCaveat, capacities};
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if};
@@ -17,14 +14,16 @@ use crate::report::wording::cells::heading;
 use crate::report::wording::context::Context;
 use crate::report::wording::load::{reads_note, search_note};
 use crate::report::wording::phrases::capitalized;
+use crate::report::wording::searches;
 
-const CAPTION: &str = "The highest rate that meets the SLO, as the median over searches.";
+const CAPTION: &str = "The highest rate that meets the SLO, as the median of the estimates. The lowest failing rate is that of the median estimate.";
 
-const COLUMNS: [Column; 4] = [
+const COLUMNS: [Column; 5] = [
     Column::text("configuration", "configuration"),
     Column::number("max_rate_per_s", "highest rate", "ops/s"),
     Column::interval("searches_per_s", "range", "ops/s"),
-    Column::number("searches", "searches", ""),
+    Column::number("searches", "estimates", ""),
+    Column::number("lowest_failing_per_s", "lowest failing rate", "ops/s"),
 ];
 
 /// The searched configurations of a report.
@@ -40,37 +39,12 @@ pub(super) struct Capacities<'a> {
 impl<'a> Capacities<'a> {
     pub(super) fn new(context: &Context<'a>) -> Self {
         let mut all = capacities(context.data);
-        let groups: Vec<Group<'_>> = all.iter().filter_map(first_probe).collect();
-        let mut keys = Key::varying(&groups.iter().collect::<Vec<_>>());
-        keys.retain(|key| *key != Key::Of(Setting::Rate));
+        let keys = searches::varying_keys(&all.iter().collect::<Vec<_>>());
         if let Some(&key) = keys.first() {
             all.sort_by(|one, other| numeric_value(key, one).total_cmp(&numeric_value(key, other)));
         }
         let slos = distinct(all.iter().map(Capacity::slo));
-        let name = |capacity: &Capacity<'a>| {
-            let settings = keys.iter().filter_map(|key| match key {
-                // The name identifies a row in write-ups, so it keeps the stable spelling of
-                // macros.
-                Key::Of(Setting::Cpus) => {
-                    Some(in_macro(Setting::Cpus, first_probe(capacity)?.config()))
-                }
-                _ => Some(key.phrase(&first_probe(capacity)?)),
-            });
-            join_non_empty(
-                settings.chain([text_if(slos.len() > 1, capacity.slo())]),
-                ", ",
-            )
-        };
-        let mut names: Vec<String> = all.iter().map(name).collect();
-        let are_unique = distinct(&names).len() == names.len();
-        if !are_unique {
-            for (name, capacity) in names.iter_mut().zip(&all) {
-                *name = join_non_empty(
-                    [name.clone(), format!("directory {}", capacity.source.name)],
-                    ", ",
-                );
-            }
-        }
+        let names = searches::names(&all.iter().collect::<Vec<_>>());
         Capacities {
             axis: match keys.first() {
                 Some(key) => key.name(),
@@ -86,14 +60,9 @@ impl<'a> Capacities<'a> {
     }
 }
 
-/// Returns the first run of a search as a group, from which its settings can be read.
-fn first_probe<'a>(capacity: &Capacity<'a>) -> Option<Group<'a>> {
-    Some(Group::new(vec![*capacity.runs.first()?]))
-}
-
 /// Returns 0 if the key's value is not a number.
 fn numeric_value(key: Key, capacity: &Capacity<'_>) -> f64 {
-    match first_probe(capacity).and_then(|group| key.value(&group)) {
+    match capacity.first_probe().and_then(|group| key.value(&group)) {
         Some(SettingValue::Number(number)) => number,
         Some(SettingValue::Word(_)) | None => 0.0,
     }
@@ -122,13 +91,30 @@ fn sentence(name: &str, capacity: &Capacity<'_>) -> String {
     // With several configurations, the table gives the range, so only unstable ones need this.
     if capacity.searches.len() > 1 && (name.is_empty() || capacity.is_unstable()) {
         text += &format!(
-            " This is the median of {} searches, which found {}{}.",
+            " This is the median of {} estimates, which are {}{}.",
             capacity.searches.len(),
             listed(capacity.rates_per_s().into_iter().map(all_digits), "and"),
             text_if(capacity.is_unstable(), ", so it is unstable")
         );
     }
-    for reason in doubts::reasons(&rate_doubts(name, capacity)) {
+    if name.is_empty()
+        && let Some(failing) = capacity.lowest_failing_per_s()
+    {
+        let only = text_if(capacity.searches.len() == 1, " of the only estimate");
+        text += &format!(
+            " The lowest failing rate{only} was {} ops/s.",
+            all_digits(failing)
+        );
+    }
+    if let Some(few) = capacity.few_samples() {
+        text += &format!(" This rate rests on too few samples: its probe had {few}.");
+    }
+    let disturbances: Vec<Doubt> = capacity
+        .disturbances()
+        .into_iter()
+        .map(Doubt::from)
+        .collect();
+    for reason in doubts::reasons(&disturbances) {
         text += &match name {
             "" => format!(" This result {reason}."),
             name => format!(" The result for {name} {reason}."),
@@ -160,6 +146,13 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     ))
 }
 
+/// Returns a probed rate with all its digits.
+fn exact(rate_per_s: Option<f64>) -> Cell {
+    rate_per_s
+        .map(Number::setting)
+        .map_or(Cell::Unknown, Cell::Number)
+}
+
 /// The highest rates, if there are several.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let Capacities {
@@ -188,25 +181,22 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         View::new(&Results::new(context), command_paths(context)).table_command(&layout);
     let mut named_caveats = Vec::new();
     for (name, capacity) in &configurations {
-        let rate = capacity.rate_per_s();
         let rates = capacity.rates_per_s();
         let mut caveats = capacity.caveats();
         // The cell of the rate carries these.
         caveats.retain(|caveat| !matches!(caveat, SearchCaveat::Distorted(_)));
         let is_marked = !caveats.is_empty();
         named_caveats.extend(caveats.into_iter().map(|caveat| (name, caveat)));
-        let rate = rate
-            .map(Number::setting)
-            .map_or(Cell::Unknown, Cell::Number);
         let range = match rates[..] {
             [low, .., high] => Cell::Interval(Number::setting(low), Number::setting(high)),
             _ => Cell::Unknown,
         };
         table.row(vec![
             Cell::text(name).marked_if(is_marked),
-            rate.with_doubts(rate_doubts(name, capacity)),
+            exact(capacity.rate_per_s()).with_doubts(rate_doubts(name, capacity)),
             range,
             Cell::count(rates.len() as u64),
+            exact(capacity.lowest_failing_per_s()),
         ]);
     }
     for same_caveat in grouped_by(named_caveats, |(_, caveat)| *caveat) {

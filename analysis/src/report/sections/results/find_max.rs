@@ -184,7 +184,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             .map(|percentile| Column::percentile("", *percentile)),
     );
     columns.push(Column::text("configuration", "configuration"));
-    columns.push(Column::text("search", "search"));
+    columns.push(Column::text("search", "estimate"));
     columns.push(Column::text("meets_slo", "meets SLO"));
     columns.push(Column::text("why", "reason"));
     let mut table = context.table(TableId::FindMax, CAPTION, &groups, &columns);
@@ -192,13 +192,13 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         .notes
         .extend(search_note(context, &groups).map(Text::plain));
     for (name, capacity) in Capacities::new(context).configurations {
-        let searches = searches::split(&capacity.source.probes);
+        let estimates = searches::split(&capacity.source.probes);
         let mut probes: Vec<(usize, &ProbeRow)> = Vec::new();
-        for (number, search) in (1..).zip(&searches) {
-            probes.extend(search.probes.iter().map(|probe| (number, *probe)));
+        for (number, estimate) in (1..).zip(&estimates) {
+            probes.extend(estimate.probes.iter().map(|probe| (number, *probe)));
         }
         probes.sort_by(|(_, one), (_, other)| one.rate_per_s.total_cmp(&other.rate_per_s));
-        for (search, probe) in probes {
+        for (estimate, probe) in probes {
             let mut row = vec![
                 Cell::text(&capacity.source.name).only_if(context.data.sources.len() > 1),
                 Cell::Number(Number::setting(probe.rate_per_s)),
@@ -212,7 +212,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             );
             row.extend([
                 Cell::text(&name).only_if(!name.is_empty()),
-                Cell::text(format!("{search}")).only_if(searches.len() > 1),
+                Cell::text(format!("{estimate}")).only_if(estimates.len() > 1),
                 match (probe.valid, probe.meets) {
                     (false, _) => Cell::text("not valid").marked(),
                     (true, true) => Cell::text("yes"),
