@@ -26,6 +26,7 @@ use crate::lists::{distinct, grouped_by, text_if};
 use crate::number::{Number, all_digits, spread};
 use crate::report::document::Doubt;
 use crate::report::document::text::shortened;
+use crate::report::wording::steal::{self, Steal};
 
 /// A configuration and its trials. A configuration without a valid trial is kept too, so that the
 /// comparison can name it.
@@ -48,6 +49,8 @@ pub(super) struct Configuration {
     definition: Definition,
     /// See [`distortions::of_valid_runs`].
     distortions: Vec<Distortion>,
+    /// The CPU steal of each valid trial.
+    steal_by_trial: Vec<f64>,
 }
 
 /// Two configurations, or two halves of one.
@@ -72,6 +75,8 @@ pub(super) struct Pair {
     pub(super) doubts: [Vec<Doubt>; 2],
     /// Whether the replicas of a side ran under a CPU limit.
     pub(super) has_cpu_limit: bool,
+    /// The CPU steal of each side.
+    pub(super) steal: [Steal; 2],
 }
 
 /// What the sides of a pair measured.
@@ -199,6 +204,7 @@ impl Configuration {
             system_file: None,
             definition: Definition::default(),
             distortions: Vec::new(),
+            steal_by_trial: Vec::new(),
         }
     }
 
@@ -271,6 +277,10 @@ impl Configuration {
             delay_warning: self.delay_warning(other),
             doubts: [self, other].map(Configuration::doubts),
             has_cpu_limit: self.has_cpu_limit() || other.has_cpu_limit(),
+            steal: [self, other].map(|side| Steal {
+                name: side.name(),
+                by_trial: side.steal_by_trial.clone(),
+            }),
         }
     }
 
@@ -524,6 +534,7 @@ fn group_into_configurations(
         system_file: system_file(data, runs[0]),
         definition: Definition::new(data, runs[0]),
         distortions: distortions::of_valid_runs(&runs, &report_groups),
+        steal_by_trial: steal::by_trial(runs.iter().copied().filter(|run| run.valid())),
     };
     let mut configurations: Vec<Configuration> = groups.into_iter().map(configuration).collect();
     let rows: Vec<RunLine> = configurations

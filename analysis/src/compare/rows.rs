@@ -440,6 +440,7 @@ mod tests {
             delay_warning: None,
             doubts: Default::default(),
             has_cpu_limit: false,
+            steal: Default::default(),
             workload: "chat".to_owned(),
             system: "telegraft ×3".to_owned(),
             names: None,

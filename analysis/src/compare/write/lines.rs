@@ -14,6 +14,7 @@ use crate::number::{Number, all_digits, signed_percent};
 use crate::report::document::Cell;
 use crate::report::document::CpuLimitNote;
 use crate::report::wording::phrases::pluralize;
+use crate::report::wording::steal;
 use crate::stats::{CONFIDENCE, confidence};
 
 const POOLING_NOTE: &str =
@@ -130,6 +131,19 @@ impl Comparison {
         lines.collect()
     }
 
+    fn steal_note(&self) -> Option<String> {
+        let mut configurations = Vec::new();
+        for pair in &self.pairs {
+            for (mut side, letter) in pair.steal.clone().into_iter().zip(self.letters) {
+                if !self.compared.has_one_source() {
+                    side.name += &format!(" in {letter}");
+                }
+                configurations.push(side);
+            }
+        }
+        Some(steal::phrase(&configurations)? + ".")
+    }
+
     /// Returns the sentences below the table.
     pub(super) fn explanations(&self) -> Vec<String> {
         let any_row = |predicate: fn(&MetricRow) -> bool| self.rows.iter().any(predicate);
@@ -147,6 +161,9 @@ impl Comparison {
         lines.extend_from_slice(&self.poll_notes);
         if self.pairs.iter().any(|pair| pair.has_cpu_limit) {
             lines.push(CpuLimitNote.sentence());
+        }
+        if any_row(|row| steal::affects(row.statistic.metric())) {
+            lines.extend(self.steal_note());
         }
         for stalls in &self.stalls {
             lines.push(self.describe_stalls(stalls) + ".");

@@ -149,6 +149,7 @@ impl Table {
     /// Returns the notes on the cells' doubts, and then the table's own.
     pub(crate) fn all_notes(&self) -> Vec<Text> {
         let mut all = [notes(&self.doubts()), self.notes.clone()].concat();
+        all.extend(self.steal_note());
         all.extend(set_up_sentence(&self.set_up).map(Text::plain));
         all.extend(self.cpu_limit.map(CpuLimitNote::text));
         all

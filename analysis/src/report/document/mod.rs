@@ -7,6 +7,7 @@ mod cpu_limit_note;
 pub(crate) mod doubts;
 mod layout;
 mod rounding;
+mod steal_note;
 mod table;
 pub(crate) mod text;
 mod titles;

@@ -30,6 +30,8 @@ pub(crate) struct Table {
     pub(crate) notes: Vec<Text>,
     /// It follows the description.
     pub(crate) cpu_limit: Option<CpuLimitNote>,
+    /// The note on the CPU steal of the table's runs. Outputs print [`Table::steal_note`].
+    pub(crate) steal: Option<String>,
     /// The cells that CSV lists as marked, although readers see no mark. Each is the index of a row
     /// and the key of a column.
     pub(crate) csv_only_marks: Vec<(usize, String)>,
@@ -373,6 +375,7 @@ impl Table {
             rows: Vec::new(),
             notes: Vec::new(),
             cpu_limit: None,
+            steal: None,
             csv_only_marks: Vec::new(),
             caveats: Vec::new(),
             preferred_rows: Vec::new(),

@@ -223,12 +223,9 @@ fn titled_table(table: &Table, explained: &mut Vec<Doubt>) -> Option<String> {
     let table = table.for_terminal()?;
     let mut new_doubts = table.doubts();
     new_doubts.retain(|new| explained.iter().all(|old| old.distortion != new.distortion));
-    let pauses = table
-        .cpu_limit
-        .map(CpuLimitNote::text)
-        .into_iter()
-        .collect();
-    let notes = [doubts::notes(&new_doubts), table.notes.clone(), pauses].concat();
+    let mut notes = [doubts::notes(&new_doubts), table.notes.clone()].concat();
+    notes.extend(table.steal_note());
+    notes.extend(table.cpu_limit.map(CpuLimitNote::text));
     let notes: Vec<String> = notes.iter().map(Text::terminal).collect();
     explained.extend(new_doubts);
     Some(format!(

@@ -7,7 +7,7 @@ use crate::report::sections::{disturbed, topics, warnings};
 use crate::report::wording::cells::{invalid_reason, run_name};
 use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
-use crate::report::wording::{cpu_limit, machine};
+use crate::report::wording::{cpu_limit, machine, steal};
 
 /// The tables for the terminal.
 const SHOWN: &[TableId] = &[
@@ -74,6 +74,8 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
         findings.push(Text::plain(note));
     }
     findings.extend(cpu_limit::note(&context.all()).map(|note| note.text()));
+    let steal = steal::of_groups(&context.all());
+    findings.extend(steal.map(|phrase| Text::plain(phrase + ".")));
     findings.extend(consistency::findings(context));
     let sections = document
         .sections

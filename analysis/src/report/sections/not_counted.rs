@@ -15,6 +15,7 @@ use crate::report::wording::context::Context;
 use crate::report::wording::cpu_limit;
 use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::phrases::capitalized;
+use crate::report::wording::steal;
 
 const CAPTION: &str = "\
 These runs are invalid. Unless the last column says that a run is included, other tables use only its elections and, \
@@ -34,13 +35,15 @@ const INVALID: &str = "invalid:";
 
 /// Returns the table. Stress runs are left out, because their histories judge them.
 pub(super) fn table(context: &Context<'_>) -> Table {
-    let runs = context.data.runs.iter();
+    let mut runs: Vec<&Run> = context.data.runs.iter().collect();
+    runs.retain(|run| !run.valid() && !run.is_stress());
     let mut table = Table::new(TableId::NotCounted, Text::parse(CAPTION), &COLUMNS);
     let groups =
         context.select(|group| !group.is_stress() && group.runs.iter().any(|run| !run.valid()));
     table.set_up = Description::new(context, &groups, &Scope::of_runs()).short();
     table.cpu_limit = cpu_limit::note(&groups);
-    for run in runs.filter(|run| !run.valid() && !run.is_stress()) {
+    table.steal = steal::of_runs(&runs);
+    for run in runs {
         let reason = invalid_reason(run);
         let percentile = |per_mille: u64| match (run.row(ALL), run.latencies_of(ALL, "")) {
             (_, Some(latencies)) => latency(latencies.at(per_mille, run.total(missed))),

@@ -12,7 +12,7 @@ use crate::report::wording::cells::{self, invalid_reason_in_words};
 use crate::report::wording::context::Context;
 use crate::report::wording::cpu_limit;
 use crate::report::wording::phrases::pluralize;
-use crate::report::wording::trials;
+use crate::report::wording::{steal, trials};
 use crate::stats;
 
 /// The published results, with their sources.
@@ -144,6 +144,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         }
     }
     table.cpu_limit = cpu_limit::note(&measured);
+    table.steal = steal::of_groups(&measured);
     table
         .notes
         .insert(0, Text::parse(NOTE).then(trials::in_caption(&measured)));

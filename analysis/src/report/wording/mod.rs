@@ -7,6 +7,7 @@
 //! | `description/` | what an output says about its experiment |
 //! | `load.rs` | offered rates, replays, think times and polls |
 //! | `cpu_limit.rs` | the note on latencies under a CPU limit |
+//! | `steal.rs` | the note on CPU steal beside tail latencies |
 //! | `searches.rs` | the names and the precision of the highest rates of `find-max` |
 //! | `machine.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | the test environment and its limits |
 //! | `cells.rs`, `audit.rs`, `units.rs` | cells of tables |
@@ -37,6 +38,7 @@ pub(crate) mod phrases;
 pub(crate) mod searches;
 pub(crate) mod site;
 pub(crate) mod slo_misses;
+pub(crate) mod steal;
 pub(crate) mod trials;
 pub(crate) mod units;
 pub(crate) mod varied;

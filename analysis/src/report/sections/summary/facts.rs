@@ -9,7 +9,9 @@ use super::backlog;
 use super::rows::{Row, groups};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
+use crate::groups::metric::Metric;
 use crate::input::op::ALL;
+use crate::input::run::P99;
 use crate::input::system::has_system_file;
 use crate::lists::{distinct, grouped_by, text_if};
 use crate::report::sections::left_out::Hidden;
@@ -20,7 +22,7 @@ use crate::report::sections::results::{elections, replicas, stress, sweep};
 use crate::report::sections::{disturbed, own_program, warnings};
 use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
-use crate::report::wording::{cpu_limit, phrases, trials};
+use crate::report::wording::{cpu_limit, phrases, steal, trials};
 use crate::stats::MIN_TRIALS;
 
 /// What a fact is about.
@@ -98,6 +100,7 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     let reused = own_program::preheat_s(context)
         .map(|seconds| format!("reused within a trial, after a warm-up of {seconds} s; runs with faults or elections used fresh, cold clusters"));
     let pauses = cpu_limit::note(&groups).map(|_| CPU_LIMIT.to_owned());
+    let tail = [generator_delay(&groups), steal_note(context)];
     let all = [
         (Label::Load, description(context, &groups, columns)),
         (Label::CpuLimit, pauses),
@@ -107,7 +110,7 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
         (Label::Ceiling, ceiling(context, &groups)),
         (Label::Delivery, has_delivery.then(|| DELIVERY.to_owned())),
         (Label::Noise, disturbed::short_noise_note(context)),
-        (Label::P99, generator_delay(&groups)),
+        (Label::P99, clauses(tail.into_iter().flatten())),
         (Label::Omitted, clauses(left_out.into_iter().flatten())),
         (Label::Gaps, clauses(stress::gaps(context))),
         (Label::Notes, backlog::note(context)),
@@ -211,6 +214,19 @@ fn ceiling(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
         return None;
     }
     Some(format!("{CEILING}{paired}"))
+}
+
+/// Returns the note on CPU steal, if the summary's table shows a tail latency.
+pub(super) fn steal_note(context: &Context<'_>) -> Option<String> {
+    let shown = context.data.percentiles_or(&[P99]);
+    if !shown.into_iter().map(Metric::Response).any(steal::affects) {
+        return None;
+    }
+    if context.is_sweep() {
+        steal::of_groups(&sweep::groups(context))
+    } else {
+        steal::of_groups(&groups(context))
+    }
 }
 
 fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {

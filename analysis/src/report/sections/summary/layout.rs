@@ -3,7 +3,7 @@
 
 use self::ColumnFilter::{AllBut, Only};
 use super::Summary;
-use super::facts::{Fact, Label, facts};
+use super::facts::{Fact, Label, facts, steal_note};
 use crate::lists::distinct;
 use crate::report::document::{Column, ColumnKind, Document, Table, TableId, Text};
 use crate::report::sections::answers::Question::{
@@ -139,9 +139,11 @@ impl Layout {
         // The facts describe the experiment, so the tables need not repeat that.
         let facts = facts(context, &summary.rows);
         let has_cpu_limit = facts.iter().any(|fact| fact.label == Label::CpuLimit);
+        let has_steal = steal_note(context).is_some();
         for table in results.iter_mut().chain(&mut tables) {
             table.set_up.clear();
             table.cpu_limit = table.cpu_limit.filter(|_| !has_cpu_limit);
+            table.steal.take_if(|_| has_steal);
         }
         Layout {
             warnings_below: warnings::under_table(context, Audience::User).len(),
