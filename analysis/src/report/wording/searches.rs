@@ -65,7 +65,7 @@ pub(crate) fn estimates(all: &[&Capacity<'_>]) -> Option<String> {
     })
 }
 
-/// For example `lowest failing rate: 900 ops/s (3 replicas) and 700 ops/s (5 replicas)`.
+/// For example `the lowest failing rate was 900 ops/s (3 replicas) and 700 ops/s (5 replicas)`.
 pub(crate) fn lowest_failing_rates(all: &[&Capacity<'_>]) -> Option<String> {
     let mut rates = Vec::new();
     for (capacity, name) in all.iter().zip(names(all)) {
@@ -77,7 +77,10 @@ pub(crate) fn lowest_failing_rates(all: &[&Capacity<'_>]) -> Option<String> {
     if rates.is_empty() {
         return None;
     }
-    Some(format!("lowest failing rate: {}", listed(rates, "and")))
+    Some(format!(
+        "the lowest failing rate was {}",
+        listed(rates, "and")
+    ))
 }
 
 /// Returns the phrases on the precision for a plot, which has little room.
