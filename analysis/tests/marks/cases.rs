@@ -82,7 +82,9 @@ fn a_selection_does_not_turn_a_harmless_disturbance_into_a_mark() {
         let layout = TableLayout::default();
         let output = filtered(dir.path(), filter).table(&layout).unwrap();
         let text = String::from_utf8(output.bytes).unwrap() + &output.messages.concat();
-        assert!(!text.contains("steal"), "{text}");
+        assert!(!text.contains('⚠') && !text.contains("distort"), "{text}");
+        // The p99 of that trial alone has the note on its steal, which is no mark.
+        assert_eq!(text.contains("steal"), filter == "trial=3", "{text}");
     }
 }
 

@@ -7,6 +7,7 @@ mod directories;
 mod documents;
 mod load;
 mod searches;
+mod steal;
 mod user_tables;
 
 use std::collections::BTreeMap;
@@ -198,7 +199,9 @@ impl Outputs {
         for (path, bytes) in crate::files(&paper.join("generated")) {
             let file = path.file_name().unwrap().display();
             let text = String::from_utf8_lossy(&bytes).replace("$\\dagger$", "⚠");
-            for (nth, table) in text.split("\\begin{table").skip(1).enumerate() {
+            let floats = text.split("\\caption{");
+            let tables = floats.filter(|float| float.contains("\\begin{tabular"));
+            for (nth, table) in tables.enumerate() {
                 self.tables
                     .insert(format!("{file} {nth}"), table.to_owned());
             }

@@ -4,12 +4,13 @@ use std::fs;
 use std::path::Path;
 
 use telegraft_analysis::report;
-use telegraft_analysis::report::query::PlotLayout;
+use telegraft_analysis::report::query::{PlotLayout, TableFormat, TableLayout};
+use telegraft_test_support::set_cells;
 
 use crate::fixtures::probes;
 use crate::query::{query, texts};
 
-/// Probed rates, and whether each met the SLO. The three searches find 1,400, 700 and 600 ops/s.
+/// Probed rates, and whether each met the SLO. The three estimates are 1,400, 700 and 600 ops/s.
 const THREE_SEARCHES: [(u64, bool); 8] = [
     (800, true),
     (1_600, false),
@@ -43,7 +44,7 @@ fn the_highest_rate_is_the_median_of_the_searches_and_the_plot_marks_it() {
     probes(dir.path(), &THREE_SEARCHES);
     fs::write(dir.path().join("suite.toml"), SUITE).unwrap();
     let text = report::write(dir.path()).unwrap().markdown;
-    let answer = "Up to 700 ops/s meet the SLO. This is the median of 3 searches, which found 600, 700 and 1,400, so \
+    let answer = "Up to 700 ops/s meet the SLO. This is the median of 3 estimates, which are 600, 700 and 1,400, so \
                   it is unstable.";
     assert!(text.contains(answer), "{text}");
     let plot = fs::read_to_string(dir.path().join("plots/offered-load.svg")).unwrap();
@@ -169,4 +170,175 @@ fn a_plot_of_highest_rates_states_their_slo() {
     };
     let text = texts(&query(dir.path()), &layout).join(" ");
     assert!(text.contains("SLO:") && text.contains("7ms"), "{text}");
+}
+
+fn saved_table(path: &Path, format: TableFormat) -> String {
+    let layout = TableLayout {
+        format,
+        ..TableLayout::default()
+    };
+    String::from_utf8(query(path).table(&layout).unwrap().bytes).unwrap()
+}
+
+fn plot_text(path: &Path, x: &str) -> String {
+    let layout = PlotLayout {
+        x: x.to_owned(),
+        y: vec!["max-rate".to_owned()],
+        ..PlotLayout::default()
+    };
+    texts(&query(path), &layout).join(" ")
+}
+
+#[test]
+fn the_median_is_exact_only_if_raising_the_lower_bounds_cannot_change_it() {
+    // The generator cannot keep up with `inconclusive` probes, so their estimate is a lower bound.
+    let tie_with_bound_first = [
+        (200, true),
+        (400, false),
+        (400, false),
+        (200, true),
+        (400, false),
+        (100, true),
+        (200, false),
+    ];
+    let bound_below_median = [
+        (100, true),
+        (110, false),
+        (110, false),
+        (200, true),
+        (210, false),
+        (300, true),
+        (310, false),
+    ];
+    let bound_above_median = [
+        (300, true),
+        (310, false),
+        (310, false),
+        (200, true),
+        (210, false),
+        (100, true),
+        (110, false),
+    ];
+    for (rates, is_bound) in [
+        (tie_with_bound_first, false),
+        (bound_below_median, true),
+        (bound_above_median, false),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        probes(dir.path(), &rates);
+        let inconclusive = |line, _: &_| line == 3 || line == 4;
+        set_cells(
+            &dir.path().join("find-max.csv"),
+            "valid",
+            "false",
+            inconclusive,
+        );
+        let answer = if is_bound {
+            "At least 200 ops/s"
+        } else {
+            "Up to 200 ops/s"
+        };
+        let text = markdown(&[dir.path()]);
+        assert!(text.contains(answer), "{rates:?}: {text}");
+        let table = saved_table(dir.path(), TableFormat::Markdown);
+        assert_eq!(table.contains("≥200"), is_bound, "{table}");
+        assert_eq!(table.contains("lowest failing rate"), !is_bound, "{table}");
+    }
+}
+
+#[test]
+fn each_output_gives_the_lowest_failing_rates_and_the_number_of_estimates() {
+    let dir = tempfile::tempdir().unwrap();
+    let [one, three] = ["one", "three"].map(|name| dir.path().join(name));
+    probes(&one, &[(900, true), (1_080, false)]);
+    set_cells(&one.join("runs.csv"), "replicas", "1", |line, _| line > 1);
+    probes(&three, &THREE_SEARCHES);
+
+    let both = "lowest failing rate was 1,080 ops/s (1 replica) and 1,000 ops/s (3 replicas)";
+    for (path, estimates, failing) in [
+        (dir.path(), "edian of 1 to 3 estimates", both),
+        (&one, "1 estimate", "lowest failing rate was 1,080 ops/s"),
+        (
+            &three,
+            "edian of 3 estimates",
+            "lowest failing rate was 1,000 ops/s",
+        ),
+    ] {
+        for text in [
+            saved_table(path, TableFormat::Markdown),
+            plot_text(path, "replicas"),
+        ] {
+            assert!(text.contains(estimates) && text.contains(failing), "{text}");
+        }
+    }
+    assert!(markdown(&[&three]).contains("The lowest failing rate was 1,000 ops/s."));
+    let json = report::draft(&[dir.path().to_owned()])
+        .unwrap()
+        .json()
+        .unwrap();
+    let json: serde_json::Value = serde_json::from_str(&json).unwrap();
+    for (nth, failing) in [1_080, 1_000].into_iter().enumerate() {
+        assert_eq!(
+            json["tables"]["capacity"]["rows"][nth]["lowest_failing_per_s"],
+            failing
+        );
+    }
+}
+
+#[test]
+fn a_rate_is_marked_if_its_probe_had_too_few_samples_for_the_slo() {
+    // A probe has 9 sends and 1 read for each op/s.
+    for (rate, slo, lack) in [
+        (
+            11,
+            "send = { response_p99",
+            Some("only 99 samples of send, and a p99 needs 100"),
+        ),
+        (12, "send = { response_p99", None),
+        (11, "send = { response_p95", None),
+        (
+            12,
+            "read = { response_p99",
+            Some("only 12 samples of read, and a p99 needs 100"),
+        ),
+        (
+            12,
+            "all = { response_p999",
+            Some("only 120 samples of all operations, and a p99.9 needs 1000"),
+        ),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        // Only the probe at the highest rate counts, and not the smaller one before it.
+        probes(dir.path(), &[(2, true), (2_000, false), (rate, true)]);
+        let (workload, _) = SUITE.split_once("slo = ").unwrap();
+        fs::write(
+            dir.path().join("suite.toml"),
+            format!("{workload}slo = {{ {slo} = \"1s\" }} }}\n"),
+        )
+        .unwrap();
+        let text = report::write(dir.path()).unwrap().markdown;
+        assert_eq!(
+            text.contains(lack.unwrap_or("rests on too few")),
+            lack.is_some(),
+            "{slo}: {text}"
+        );
+        let table = saved_table(dir.path(), TableFormat::Markdown);
+        assert_eq!(
+            table.contains(&format!("⚠ {rate}")),
+            lack.is_some(),
+            "{table}"
+        );
+        for text in [
+            table,
+            saved_table(dir.path(), TableFormat::Csv),
+            plot_text(dir.path(), "replicas"),
+            fs::read_to_string(dir.path().join("plots/offered-load.svg")).unwrap(),
+        ] {
+            assert_eq!(
+                text.contains("oo few samples"),
+                lack.is_some(),
+                "{slo}: {text}"
+            );
+        }
+    }
 }

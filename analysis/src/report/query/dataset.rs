@@ -63,6 +63,11 @@ pub(crate) trait Dataset {
         None
     }
 
+    /// Returns the CPU steal of each trial behind a row's latencies.
+    fn steal_by_trial(&self, _row: Row) -> Vec<f64> {
+        Vec::new()
+    }
+
     /// Whether a value comes from an overload that its workload asks for. Only programs are told.
     fn is_intended_overload(&self, _row: Row, _metric: &MetricInfo) -> bool {
         false

@@ -14,6 +14,7 @@ use crate::report::document::text::one_line;
 use crate::report::document::{Doubt, Text};
 use crate::report::wording::description::Scope;
 use crate::report::wording::phrases::{capitalized, plural};
+use crate::report::wording::steal::{self, Steal};
 use crate::report::wording::{cpu_limit, election_timeouts};
 
 /// The most rows that a note names.
@@ -89,6 +90,19 @@ impl Selection<'_> {
             has_throughput,
             cpu_limit: cpu_limit.filter(|_| has_latency),
         }
+    }
+
+    /// Returns a table's note on CPU steal. The `shown` dimensions name the rows.
+    pub(super) fn steal(&self, metrics: &[MetricInfo], shown: &[&Dimension]) -> Option<String> {
+        let mut run_metrics = metrics.iter().filter_map(|metric| metric.run_metric);
+        if !run_metrics.any(steal::affects) {
+            return None;
+        }
+        let rows = self.rows_with_references().into_iter().map(|row| Steal {
+            name: one_line(&label(row, shown)),
+            by_trial: self.dataset.steal_by_trial(row),
+        });
+        steal::phrase(&rows.collect::<Vec<_>>())
     }
 
     /// Returns `None` for several values, which the rows, an axis or the legend name already.

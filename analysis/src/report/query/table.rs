@@ -152,6 +152,7 @@ pub(super) fn build(
             ),
             notes: annotations.notes,
             cpu_limit: set_up.cpu_limit,
+            steal: selection.steal(&metrics, &shown),
             rows: vec![Vec::new(); lines.len()],
             ..Table::new(latex_name(&layout.name), caption.trim_start(), &[])
         },

@@ -17,8 +17,8 @@ use crate::report::query::dataset::{Annotations, Row};
 use crate::report::wording::cells::{invalid_reason_in_words, is_excluded};
 use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
-use crate::report::wording::phrases::pluralize;
-use crate::report::wording::{load, machine, trials};
+use crate::report::wording::phrases::{capitalized, pluralize};
+use crate::report::wording::{load, machine, searches, trials};
 
 /// A report's consistency verdict and warnings, which a standalone table or plot must repeat.
 pub(crate) struct Review {
@@ -42,12 +42,18 @@ impl Results<'_> {
             notes.extend(invalid_note(&excluded));
             trials::in_caption(&groups)
         } else {
-            let slos = entries
-                .iter()
-                .filter_map(|entry| Some(entry.search.as_ref()?.slo()));
-            let slos = distinct(slos).join(", or ");
+            let all: Vec<_> = distinct(rows)
+                .into_iter()
+                .filter_map(|row| self.entries[*row].search.as_ref())
+                .collect();
+            let slos = distinct(all.iter().map(|search| search.slo())).join(", or ");
             essentials.push(format!("SLO: {slos}"));
-            Text::plain(format!(" Median of the searches. SLO: {slos}."))
+            essentials.extend(searches::in_plot(&all));
+            let failing = searches::lowest_failing_rates(&all);
+            notes.extend(failing.map(|rates| Text::plain(capitalized(&rates) + ".")));
+            let estimates =
+                searches::estimates(&all).map(|count| format!(" {}.", capitalized(&count)));
+            Text::plain(format!("{} SLO: {slos}.", estimates.unwrap_or_default()))
         };
         let mut polls: Vec<String> = load::reads_note(self.context, &groups)
             .into_iter()

@@ -24,7 +24,7 @@ use crate::report::document::CpuLimitNote;
 use crate::report::wording::cells::ms;
 use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
-use crate::report::wording::{cpu_limit, election_timeouts};
+use crate::report::wording::{cpu_limit, election_timeouts, steal};
 use crate::stats::Estimate;
 
 pub(crate) const OP: &str = "op";
@@ -113,6 +113,14 @@ impl Dataset for Results<'_> {
         let entries = rows.iter().map(|row| &self.entries[*row]);
         let runs = entries.filter(|entry| entry.search.is_none());
         cpu_limit::note(&runs.map(|entry| &*entry.group).collect::<Vec<_>>())
+    }
+
+    fn steal_by_trial(&self, row: Row) -> Vec<f64> {
+        let entry = &self.entries[row];
+        if entry.search.is_some() || !entry.depends_on_load(Metric::P99) {
+            return Vec::new();
+        }
+        steal::by_trial(entry.group.included_runs.iter().copied())
     }
 
     fn is_intended_overload(&self, row: Row, metric: &MetricInfo) -> bool {
