@@ -43,7 +43,7 @@ pub(crate) struct Args {
     /// Numeric values are drawn as lines, and categories as bars. With a metric, each line follows
     /// a sweep of clients or rate.
     ///
-    /// `time` shows throughput, p50 or p99 in the first valid trial of each configuration, and
+    /// `time` shows throughput, p50, p99 or max in the first included trial of each configuration, and
     /// marks its faults. --where trial=2 chooses another trial. Throughput has a linear axis, and
     /// 100 ms bins in runs of up to 60 s with faults.
     #[arg(long, short, value_name = "NAME", required_unless_present_any = ["list", "cdf"], help_heading = LAYOUT)]
@@ -73,7 +73,7 @@ pub(crate) struct Args {
     /// PDF and PNG support Western European characters, and transliterate others. SVG supports all.
     #[arg(long, value_name = "TEXT", help_heading = APPEARANCE)]
     title: Option<String>,
-    /// Line below the title; '' removes it [default: operation and filters].
+    /// Line below the title; '' removes it [default: the set-up].
     #[arg(long, value_name = "TEXT", help_heading = APPEARANCE)]
     subtitle: Option<String>,
     /// Label of the x axis.

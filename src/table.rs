@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use telegraft_analysis::report::query::{TableFormat, TableLayout};
+use telegraft_analysis::report::query::{Rename, TableFormat, TableLayout};
 
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
@@ -31,7 +31,11 @@ Examples:
     telegraft table results/a --rows replicas --cols role --metric cpu
 
   Show the outage after a crash, and the catch-up of the restarted replica:
-    telegraft table results/crash --metric failover,catch-up";
+    telegraft table results/crash --metric failover,catch-up
+
+  Use your own words:
+    telegraft table results/a --rows system --rename 'telegraft=our Raft' \\
+      --rename 'p99=tail latency' --subtitle 'Three replicas on a laptop.'";
 
 const FORMAT_ADVICE: &str = "choose text, csv, markdown, latex or json";
 
@@ -54,6 +58,16 @@ pub(crate) struct Args {
     /// The table's title, which is its caption in LaTeX.
     #[arg(long, value_name = "TEXT", help_heading = LAYOUT)]
     title: Option<String>,
+    /// Replaces the note on the set-up; '' removes it.
+    ///
+    /// Marks, their reasons, the trials and the conditions stay. So do a replay, and the offered rate beside a throughput.
+    #[arg(long, value_name = "TEXT", help_heading = LAYOUT)]
+    subtitle: Option<String>,
+    /// Your name for a setting's value or a column's heading; can repeat.
+    ///
+    /// It applies to all labels and notes in text, Markdown and LaTeX. A heading keeps its unit, unless OLD includes it.
+    #[arg(long, value_name = "OLD=NEW", help_heading = LAYOUT)]
+    rename: Vec<Rename>,
     /// File to write: .txt, .csv, .md, .tex or .json [default: stdout].
     ///
     /// LaTeX needs the packages array, booktabs and siunitx, and for a wide table graphicx and rotating.
@@ -82,6 +96,8 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
         cols: args.cols.clone(),
         metrics: args.metric.clone(),
         title: args.title.clone(),
+        subtitle: args.subtitle.clone(),
+        renames: args.rename.clone(),
         name: name.to_string_lossy().into_owned(),
         format: format.ok_or(Failure::usage(
             "--out must end in .txt, .csv, .md, .tex or .json, unless --format is given",

@@ -20,11 +20,18 @@ use crate::input::op::{ALL, Op};
 use crate::input::run::{MinorFlaw, Run, ascending, missed, recorded_percentile, sum};
 use crate::input::system::{delay_label, is_null_system, system_and_replicas_label};
 use crate::lists::{distinct, grouped_by, text_if};
+use crate::number::spread;
 use crate::stats::{self, Estimate, Responses};
 
 /// An open loop has fallen behind if it completes less than this fraction of its offered load. This
 /// also covers results that predate the column `overloaded`.
 const MIN_SERVED: f64 = 0.9;
+
+/// From this many flushes per write, a system counts as calling fsync before it acknowledges.
+pub(crate) const MIN_DURABLE_FLUSHES: f64 = 0.9;
+/// Up to this many flushes per write, a system counts as skipping fsync. The limit is above 0,
+/// because other programs also cause flushes.
+const MAX_VOLATILE_FLUSHES: f64 = 0.5;
 
 /// The runs of one configuration.
 #[derive(Debug)]
@@ -178,6 +185,27 @@ impl<'a> Group<'a> {
     /// Returns the system, the number of replicas and the label: `telegraft ×3`.
     pub(crate) fn system(&self) -> String {
         system_and_replicas_label(self.config()) + &self.label
+    }
+
+    /// Like [`Group::system`], for a note or a legend, which no program reads.
+    pub(crate) fn system_for_readers(&self) -> String {
+        let row = self.config();
+        match row.label_of(Setting::Fault) {
+            Some(label) => self.system().replace(&Setting::Fault.amount(row), label),
+            None => self.system(),
+        }
+    }
+
+    /// Whether the system fsyncs a write before it acknowledges it; `None` if that is unknown. This
+    /// uses the median of the trials, because other programs' flushes can distort a single count.
+    pub(crate) fn fsyncs_before_response(&self) -> Option<bool> {
+        let runs = self.runs.iter();
+        let flushes = spread(runs.filter_map(|run| run.config().flushes_per_write))?.median;
+        if flushes >= MIN_DURABLE_FLUSHES {
+            Some(true)
+        } else {
+            (flushes <= MAX_VOLATILE_FLUSHES).then_some(false)
+        }
     }
 
     /// Returns [`Group::system`] with the `key_label` and with the `label`, if these differ.

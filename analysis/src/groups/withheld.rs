@@ -51,7 +51,10 @@ impl Group<'_> {
 fn why_withheld_in(run: &Run, op: &Op, metric: Metric) -> Option<Withheld> {
     let needs_scrapes = matches!(
         metric,
-        Metric::Memory(_) | Metric::MessagesPerOp | Metric::FsyncsPerOp
+        Metric::Cpu(Replicas::Leader | Replicas::Follower)
+            | Metric::Memory(_)
+            | Metric::MessagesPerOp
+            | Metric::FsyncsPerOp
     );
     if needs_scrapes && !run.config().promises().has(Promise::Metrics) {
         return Some(Withheld::SystemNotScraped);

@@ -33,14 +33,19 @@ pub(super) fn assign(data: &mut Data) {
     });
     for indexes in workloads {
         let runs: Vec<&Run> = indexes.iter().map(|at| &data.runs[*at]).collect();
-        let name = match data.workload_of(runs[0]) {
+        let (name, label) = match data.workload_of(runs[0]) {
             Some(workload) if !workload.faults.is_empty() => {
-                planned(&workload.faults, planned_duration_s(&runs))
+                let duration_s = planned_duration_s(&runs);
+                let name = planned(&workload.faults, duration_s);
+                (name, label(&workload.faults, duration_s))
             }
-            _ => observed(&runs),
+            _ => (observed(&runs), None),
         };
         for at in indexes {
             data.runs[at].set_derived(Setting::Fault, &name);
+            if let Some(label) = &label {
+                data.runs[at].set_fault_label(label);
+            }
         }
     }
 }
@@ -48,7 +53,8 @@ pub(super) fn assign(data: &mut Data) {
 /// For example `pause leader at 2s for 500ms`, or `3 × kill leader (schedule 5d1c07a2)`.
 fn planned(faults: &[Fault], duration_s: Option<f64>) -> String {
     let faults = in_order(faults);
-    let schedule = schedule(&faults, duration_s);
+    let timed = faults.iter().map(|fault| with_times(fault, duration_s));
+    let schedule = join_non_empty(timed, " + ");
     if faults.len() <= MAX_FAULTS_WITH_TIMES {
         return schedule;
     }
@@ -58,18 +64,27 @@ fn planned(faults: &[Fault], duration_s: Option<f64>) -> String {
     format!("{actions} (schedule {:08x})", checksum.sum())
 }
 
-/// Describes a schedule whose name has a checksum; `None` if the name has the times.
+/// Returns what readers see in place of the name of a schedule with equal faults:
+/// `3 × kill follower at 500ms`. Returns `None` if no faults are equal, or too many differ.
+fn label(faults: &[Fault], duration_s: Option<f64>) -> Option<String> {
+    let steps = steps(&in_order(faults), duration_s);
+    let is_shorter = steps.len() < faults.len() && steps.len() <= MAX_FAULTS_WITH_TIMES;
+    is_shorter.then(|| steps.join(" + "))
+}
+
+/// Describes a schedule that readers see with a checksum; `None` if they see its times.
 pub(crate) fn behind_checksum(faults: &[Fault], runs: &[&Run]) -> Option<String> {
     let faults = in_order(faults);
+    let steps = steps(&faults, planned_duration_s(runs));
     match &faults[..] {
-        few if few.len() <= MAX_FAULTS_WITH_TIMES => None,
-        [first, .., last] if faults.len() > MAX_DESCRIBED_FAULTS => Some(format!(
+        _ if steps.len() <= MAX_FAULTS_WITH_TIMES => None,
+        [first, .., last] if steps.len() > MAX_DESCRIBED_FAULTS => Some(format!(
             "{} from {} to {}",
             counted(faults.iter().map(action)),
             duration_text(first.at),
             duration_text(last.at)
         )),
-        _ => Some(schedule(&faults, planned_duration_s(runs))),
+        _ => Some(steps.join(" + ")),
     }
 }
 
@@ -79,9 +94,12 @@ fn in_order(faults: &[Fault]) -> Vec<Fault> {
     faults
 }
 
-fn schedule(faults: &[Fault], duration_s: Option<f64>) -> String {
+/// Names the faults with their times, and counts equal ones that follow each other.
+fn steps(faults: &[Fault], duration_s: Option<f64>) -> Vec<String> {
     let timed = faults.iter().map(|fault| with_times(fault, duration_s));
-    join_non_empty(timed, " + ")
+    let timed: Vec<String> = timed.collect();
+    let equal = timed.chunk_by(|one, next| one == next);
+    equal.map(|same| counted(same.iter().cloned())).collect()
 }
 
 fn action(fault: &Fault) -> String {

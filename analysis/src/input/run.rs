@@ -136,6 +136,12 @@ impl Run {
         }
     }
 
+    pub(super) fn set_fault_label(&mut self, label: &str) {
+        for row in &mut self.rows {
+            row.set_fault_label(label.to_owned());
+        }
+    }
+
     /// The run's configuration.
     pub(crate) fn configuration(&self) -> ConfigurationKey<'_> {
         let row = self.config();

@@ -44,6 +44,8 @@ pub(crate) struct OpSecond {
     p99_us: Option<u64>,
     /// The median response time of successful operations; unknown for a merged run.
     pub(crate) p50_us: Option<u64>,
+    /// The longest response time of a successful operation.
+    max_us: Option<u64>,
 }
 
 impl OpSecond {
@@ -69,7 +71,19 @@ impl OpSecond {
         self.percentile_or_timeout(self.p50_us, 2)
     }
 
-    fn add_counts(&mut self, other: &OpSecond) {
+    /// Like [`OpSecond::p99`], for the maximum. A single operation that did not succeed puts it
+    /// beyond the timeout.
+    pub(crate) fn max(&self) -> LatencyUs {
+        match self.max_us {
+            _ if self.missed > 0 => LatencyUs::BeyondTimeout,
+            Some(us) => LatencyUs::Known(us),
+            None => LatencyUs::None,
+        }
+    }
+
+    /// Adds the counts and the maximum. Percentiles cannot be merged.
+    fn merge(&mut self, other: &OpSecond) {
+        self.max_us = self.max_us.max(other.max_us);
         self.ok = self.ok.saturating_add(other.ok);
         self.completed = self.completed.saturating_add(other.completed);
         self.missed = self.missed.saturating_add(other.missed);
@@ -99,6 +113,7 @@ impl Timeline {
             missed: sum([row.failed, row.unknown, row.unfinished].into_iter()),
             p99_us: row.response_p99_us,
             p50_us: row.response_p50_us,
+            max_us: row.response_max_us,
         };
         if let Some(tenths) = row.ok_per_100ms
             && row.second < MAX_SECONDS_WITH_TENTHS
@@ -145,7 +160,7 @@ impl Timeline {
         {
             for second in op_seconds {
                 let add = |sum: &mut OpSecond| {
-                    sum.add_counts(second);
+                    sum.merge(second);
                     sum.p50_us = sum.p50_us.max(second.p50_us);
                     sum.p99_us = sum.p99_us.max(second.p99_us);
                 };
@@ -204,7 +219,7 @@ impl Timeline {
                     by_second
                         .entry(second.second)
                         .and_modify(|sum| {
-                            sum.add_counts(second);
+                            sum.merge(second);
                             sum.p99_us = None;
                             sum.p50_us = None;
                         })

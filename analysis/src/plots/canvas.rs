@@ -213,6 +213,7 @@ impl Canvas {
             elements: self.elements.into_inner(),
             width: self.width,
             height: self.height,
+            unlabelled_events: Vec::new(),
             svg_size: None,
             producer,
         }

@@ -3,7 +3,7 @@
 use super::canvas::{Canvas, WIDTH};
 use super::legend::{Legend, Symbol};
 use super::scale::Scale;
-use super::text::{FontStyle, LINE_HEIGHT, fit, float, width, wrap};
+use super::text::{FontStyle, LINE_HEIGHT, fit, float, width, wrap, wrap_whole};
 use super::{Drawing, REPORT_PRODUCER, marked_label};
 use crate::lists::text_if;
 
@@ -41,7 +41,7 @@ pub(crate) struct Custom {
     pub(crate) height: Option<f64>,
     /// Whether the panels may be flatter than usual, to keep that height.
     pub(crate) allows_flat_panels: bool,
-    /// Whether long labels are cut instead of wrapped, to keep that height.
+    /// Whether long labels are shortened or cut instead of wrapped, to keep that height.
     pub(crate) cuts_labels: bool,
     /// The width and the height of the SVG, with their unit.
     pub(crate) svg_size: Option<[String; 2]>,
@@ -84,8 +84,8 @@ impl Custom {
             entries.push((Symbol::None, text.clone()));
         }
         Header {
-            title: wrap(&self.title, width - 4.0, FontStyle::Bold),
-            subtitle: wrap(&self.subtitle, width - 4.0, FontStyle::Normal),
+            title: wrap(&self.title, self.text_width(), FontStyle::Bold),
+            subtitle: self.subtitle_lines(),
             legend: Legend::within(width, entries),
             width,
         }
@@ -99,12 +99,25 @@ impl Custom {
 
     /// Whether the subtitle and the notes would take too much of a plot with this height.
     pub(crate) fn is_crowded_by_subtitle(&self, height: f64) -> bool {
-        let subtitle = wrap(
-            &self.subtitle,
-            self.width.unwrap_or(WIDTH) - 4.0,
-            FontStyle::Normal,
-        );
-        text_height(&subtitle) + self.notes_height() > MAX_TEXT_SHARE * height
+        text_height(&self.subtitle_lines()) + self.notes_height() > MAX_TEXT_SHARE * height
+    }
+
+    /// Whether the subtitle loses its end. Only a user's own can: a description is shortened
+    /// phrase by phrase before any label is cut.
+    pub(crate) fn cuts_subtitle(&self) -> bool {
+        self.subtitle_lines() != wrap_whole(&self.subtitle, self.text_width())
+    }
+
+    fn subtitle_lines(&self) -> Vec<String> {
+        if self.cuts_labels {
+            wrap(&self.subtitle, self.text_width(), FontStyle::Normal)
+        } else {
+            wrap_whole(&self.subtitle, self.text_width())
+        }
+    }
+
+    fn text_width(&self) -> f64 {
+        self.width.unwrap_or(WIDTH) - 4.0
     }
 
     fn notes_height(&self) -> f64 {

@@ -20,6 +20,8 @@ pub(crate) struct Drawing {
     pub(crate) height: f64,
     /// Whether every panel says that it has no data.
     pub(crate) is_blank: bool,
+    /// The events of a timeline that have no label, each with its time.
+    pub(crate) unlabelled_events: Vec<String>,
     /// The width and the height of the SVG with their unit, if the user chose them.
     pub(super) svg_size: Option<[String; 2]>,
     /// The command that the file names as its producer.

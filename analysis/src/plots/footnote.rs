@@ -3,7 +3,7 @@
 use super::canvas::Canvas;
 use super::drawing::Anchor;
 use super::style::Paint;
-use super::text::{FontStyle, LINE_HEIGHT, float, wrap};
+use super::text::{FontStyle, LINE_HEIGHT, float, wrap_whole};
 use super::{Plot, pdf, svg};
 use crate::lists::text_if;
 
@@ -36,7 +36,7 @@ impl Plot {
         let drawing = &mut self.drawing;
         let lines: Vec<String> = notes
             .iter()
-            .flat_map(|note| wrap(note, drawing.width - 4.0, FontStyle::Normal))
+            .flat_map(|note| wrap_whole(note, drawing.width - 4.0))
             .collect();
         let top = drawing.height + MARGIN;
         drawing.height = top + float(lines.len()) * LINE_HEIGHT + MARGIN;

@@ -177,6 +177,7 @@ fn marks() -> Vec<Mark> {
     let mark = |at_s, label: &str, kind| Mark {
         at_s,
         label: label.to_owned(),
+        short_label: None,
         kind,
     };
     vec![
@@ -214,6 +215,7 @@ pub(super) fn timeline_input(seconds: u32) -> TimelinePlot {
                 let relative_throughput = relative_throughput(second);
                 timeline::Second {
                     p50: Latency::Unknown,
+                    max: Latency::Unknown,
                     at_s: f64::from(second),
                     ops_per_s: Some(ops * relative_throughput * (0.94 + 0.12 * noise)),
                     p99: if relative_throughput > 0.0 {
@@ -254,6 +256,7 @@ fn outage_input() -> TimelinePlot {
     input.marks = vec![Mark {
         at_s: 4.0,
         label: "kill 1".to_owned(),
+        short_label: None,
         kind: MarkKind::Fault,
     }];
     input
@@ -443,6 +446,7 @@ pub(super) fn extremes() -> Vec<Plot> {
         .map(|second| Mark {
             at_s: f64::from(second),
             label: format!("leader {second}"),
+            short_label: None,
             kind: MarkKind::Leader,
         })
         .collect();

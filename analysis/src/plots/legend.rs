@@ -3,7 +3,7 @@
 use super::canvas::{Canvas, WIDTH, line};
 use super::panel::X_AXIS_HEIGHT;
 use super::style::{Marker, Paint, Role, SeriesStyle};
-use super::text::{FontStyle, float, width, wrap};
+use super::text::{FontStyle, float, width, wrap, wrap_whole};
 
 /// The maximum number of series in a plot. Readers could not distinguish more.
 pub(crate) const MAX_SERIES: usize = 10;
@@ -112,7 +112,10 @@ impl Legend {
         let mut placed = Vec::new();
         for (symbol, label) in entries {
             let max_label_width = plot_width - LINE_WIDTH - LABEL_GAP - 2.0 * MARGIN;
-            let lines = wrap(&label, max_label_width, FontStyle::Normal);
+            let lines = match symbol {
+                Symbol::None => wrap_whole(&label, max_label_width),
+                _ => wrap(&label, max_label_width, FontStyle::Normal),
+            };
             let entry_width = match lines.as_slice() {
                 [] => symbol.width(),
                 [only] => symbol.width() + width(only),

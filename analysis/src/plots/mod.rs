@@ -54,6 +54,8 @@ pub(crate) use legend::MAX_SERIES;
 pub(crate) use png::PNG_SCALE;
 pub(crate) use style::Colour;
 
+use crate::number::all_digits;
+
 #[cfg(test)]
 mod gallery;
 #[cfg(test)]
@@ -137,7 +139,24 @@ pub(crate) struct Mark {
     /// Seconds since the measurement began.
     pub(crate) at_s: f64,
     pub(crate) label: String,
+    /// Replaces the label in a plot that has no room for all labels.
+    pub(crate) short_label: Option<String>,
     pub(crate) kind: MarkKind,
+}
+
+impl Mark {
+    fn long_text(&self) -> &str {
+        &self.label
+    }
+
+    fn short_text(&self) -> &str {
+        self.short_label.as_deref().unwrap_or(&self.label)
+    }
+
+    /// For example `kill replica 1 at 2 s`.
+    fn with_time(&self) -> String {
+        format!("{} at {} s", self.label, all_digits(self.at_s))
+    }
 }
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]

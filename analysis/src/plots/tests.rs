@@ -389,6 +389,7 @@ fn no_line_of_a_timeline_moves_before_the_fault() {
     for at_s in [2.0, 2.3, 2.9] {
         let seconds = (0..6).map(|second| timeline::Second {
             p50: Latency::Unknown,
+            max: Latency::Unknown,
             at_s: f64::from(second),
             ops_per_s: Some(if second == 2 { 10.0 } else { 100.0 }),
             p99: Latency::Ms(if second == 2 { 900.0 } else { 2.0 }),
@@ -404,6 +405,7 @@ fn no_line_of_a_timeline_moves_before_the_fault() {
             marks: vec![Mark {
                 at_s,
                 label: String::new(),
+                short_label: None,
                 kind: MarkKind::Fault,
             }],
             ..TimelinePlot::default()
@@ -556,8 +558,12 @@ fn tenths() -> impl Strategy<Value = Vec<(f64, f64)>> {
 
 fn marks() -> impl Strategy<Value = Vec<Mark>> {
     let kind = prop::sample::select(vec![MarkKind::Fault, MarkKind::Leader]);
-    let mark =
-        (any_number(), label(), kind).prop_map(|(at_s, label, kind)| Mark { at_s, label, kind });
+    let mark = (any_number(), label(), kind).prop_map(|(at_s, label, kind)| Mark {
+        at_s,
+        label,
+        short_label: None,
+        kind,
+    });
     vec(mark, 0..80)
 }
 
@@ -628,7 +634,7 @@ proptest! {
         series in vec((label(), colour(), vec((any_number(), option::of(any_number()), latency()), 0..30), tenths()), 0..12),
         marks in marks(),
     ) {
-        let second = |(at_s, ops_per_s, p99)| timeline::Second { at_s, ops_per_s, p50: p99, p99 };
+        let second = |(at_s, ops_per_s, p99)| timeline::Second { at_s, ops_per_s, p50: p99, p99, max: p99 };
         let series = series.into_iter().map(|(label, colour, seconds, tenths)| timeline::Series {
             label,
             colour,

@@ -58,13 +58,7 @@ pub(super) fn width(text: &str) -> f64 {
 /// Shortens a text that is wider than `max_width`, and ends it with `…`. Line breaks and characters
 /// that XML does not allow become spaces.
 pub(super) fn fit(text: &str, max_width: f64) -> String {
-    let clean = |c: char| {
-        if c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}') {
-            ' '
-        } else {
-            c
-        }
-    };
+    let clean = |c: char| if is_unprintable(c) { ' ' } else { c };
     // No label can show 400 characters. Cut early, because the loop below measures the text again
     // for each character that it removes.
     let mut short: String = text.chars().take(400).map(clean).collect();
@@ -128,15 +122,34 @@ fn clashes(names: &[String], fitted: &[String]) -> Vec<Vec<usize>> {
     groups
 }
 
-/// Breaks a text at spaces into lines that are at most `max_width` wide.
+/// Breaks a label at spaces into lines that are at most `max_width` wide. It is cut if it needs more
+/// than [`MAX_TEXT_LINES`].
 pub(super) fn wrap(text: &str, max_width: f64, font: FontStyle) -> Vec<String> {
     let max_width = match font {
         FontStyle::Bold => max_width / BOLD_WIDTH_FACTOR,
         _ => max_width,
     };
+    let lines = fill_lines(text.split(' '), max_width, MAX_TEXT_LINES);
+    lines.iter().map(|line| fit(line, max_width)).collect()
+}
+
+/// Like [`wrap`], but never cuts: a description or a note that lacks its end may be false. A word
+/// that is wider than a line continues in the next one.
+pub(super) fn wrap_whole(text: &str, max_width: f64) -> Vec<String> {
+    let words = text.split(|c: char| c == ' ' || is_unprintable(c));
+    let pieces = words.flat_map(|word| split_word(word, max_width));
+    fill_lines(pieces, max_width, usize::MAX)
+}
+
+/// The last of `max_lines` gets all remaining words.
+fn fill_lines<'w>(
+    words: impl Iterator<Item = &'w str>,
+    max_width: f64,
+    max_lines: usize,
+) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
-    for word in text.split(' ').filter(|word| !word.is_empty()) {
-        let is_last = lines.len() == MAX_TEXT_LINES;
+    for word in words.filter(|word| !word.is_empty()) {
+        let is_last = lines.len() == max_lines;
         match lines.last_mut() {
             Some(line) if is_last || width(&format!("{line} {word}")) <= max_width => {
                 *line += &format!(" {word}");
@@ -144,7 +157,26 @@ pub(super) fn wrap(text: &str, max_width: f64, font: FontStyle) -> Vec<String> {
             _ => lines.push(word.to_owned()),
         }
     }
-    lines.iter().map(|line| fit(line, max_width)).collect()
+    lines
+}
+
+/// Splits a word into pieces that are at most `max_width` wide.
+fn split_word(word: &str, max_width: f64) -> Vec<&str> {
+    let mut pieces = Vec::new();
+    let mut start = 0;
+    for (at, c) in word.char_indices() {
+        if width(&word[start..at + c.len_utf8()]) > max_width {
+            pieces.push(&word[start..at]);
+            start = at;
+        }
+    }
+    pieces.push(&word[start..]);
+    pieces
+}
+
+/// Whether a character is a line break, or one that XML does not allow.
+fn is_unprintable(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}')
 }
 
 /// Converts a count for computing positions.
@@ -161,8 +193,7 @@ pub(super) fn escape(text: &str) -> String {
             '<' => escaped.push_str("&lt;"),
             '>' => escaped.push_str("&gt;"),
             '"' => escaped.push_str("&quot;"),
-
-            c if c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}') => escaped.push(' '),
+            c if is_unprintable(c) => escaped.push(' '),
             c => escaped.push(c),
         }
     }
@@ -288,6 +319,14 @@ mod tests {
         assert!(long.ends_with('…') && width(&long) <= 100.0);
         assert_eq!(fit("a\nb\u{0}c", 100.0), "a b c");
         assert_eq!(escape("<a & \"b\">"), "&lt;a &amp; &quot;b&quot;&gt;");
+    }
+
+    #[test]
+    fn a_whole_text_keeps_every_character_within_the_width() {
+        let text = format!("{}{}", "many words; ".repeat(40), "ü".repeat(90));
+        let lines = wrap_whole(&text, 200.0);
+        assert!(lines.iter().all(|line| width(line) <= 200.0), "{lines:?}");
+        assert_eq!(lines.concat().replace(' ', ""), text.replace(' ', ""));
     }
 
     #[test]

@@ -7,7 +7,6 @@ use super::style::{DOTTED, Marker, Paint, REFERENCE_DASH, Role};
 use super::text::{FontStyle, LINE_HEIGHT, finite, fit, float, three_digits, width, wrap};
 use super::{Mark, MarkKind};
 use crate::lists::text_if;
-use crate::number::all_digits;
 
 /// The maximum number of points of a line, which leaves two pixels for each.
 const MAX_POINTS: f64 = 280.0;
@@ -142,7 +141,8 @@ pub(super) struct Marks<'a> {
     /// The label of each mark; `None` if there is no room.
     labels: Vec<Option<PlacedLabel>>,
     pub(super) height: f64,
-    left_out: usize,
+    /// The marks beyond [`MAX_MARKS`].
+    left_out: Vec<&'a Mark>,
 }
 
 /// Puts a label beside its mark at `x`, into the first rows that are free there. `row_ends` has the
@@ -172,43 +172,82 @@ fn place_label(
     })
 }
 
+/// The labels of some marks, in rows.
+struct LabelRows {
+    /// The label of each mark; `None` if there is no room.
+    labels: Vec<Option<PlacedLabel>>,
+    row_count: usize,
+}
+
+impl LabelRows {
+    /// Gives each text the first row with enough room beside its position. A text is wrapped if
+    /// neither side has room for it and it `may_wrap`, and cut if no rows are free for that.
+    fn new<'t>(
+        texts: impl Iterator<Item = (f64, &'t str)>,
+        plot_width: f64,
+        may_wrap: bool,
+    ) -> Self {
+        let mut row_ends = [f64::NEG_INFINITY; MAX_ROWS];
+        let mut labels = Vec::new();
+        for (x, text) in texts {
+            let room = x.max(plot_width - x) - 14.0;
+            let mut place = |lines| place_label(lines, x, plot_width, &mut row_ends);
+            let wrapped = may_wrap.then(|| wrap(text, room, FontStyle::Normal));
+            let placed = wrapped.and_then(&mut place);
+            labels.push(placed.or_else(|| place(vec![fit(text, room)])));
+        }
+        LabelRows {
+            labels,
+            row_count: row_ends.iter().filter(|end| end.is_finite()).count(),
+        }
+    }
+
+    fn missing_count(&self) -> usize {
+        self.labels.iter().filter(|label| label.is_none()).count()
+    }
+}
+
 impl<'a> Marks<'a> {
-    /// Places the labels of all marks within the plotted time. Each label gets the first row with
-    /// enough room. It is wrapped if neither side of its mark has room for it, and cut if no rows are
-    /// free for that.
+    /// Places the labels of all marks within the plotted time. All marks get their short labels if
+    /// more of these fit, or if the plot `lacks_height`.
     pub(super) fn new(
         marks: &'a [Mark],
         time_to_x: impl Fn(f64) -> f64,
         end_s: f64,
         plot_width: f64,
-        may_wrap: bool,
+        lacks_height: bool,
     ) -> Self {
         let is_in_range = |mark: &&Mark| mark.at_s >= 0.0 && mark.at_s <= end_s;
         let mut shown: Vec<&Mark> = marks.iter().filter(is_in_range).collect();
         shown.sort_by(|one, other| one.at_s.total_cmp(&other.at_s));
-        let left_out = shown.len().saturating_sub(MAX_MARKS);
-        shown.truncate(MAX_MARKS);
-        let mut row_ends = [f64::NEG_INFINITY; MAX_ROWS];
-        let mut labels = Vec::new();
-        for mark in &shown {
-            let x = time_to_x(mark.at_s);
-            let room = x.max(plot_width - x) - 14.0;
-            let mut place = |lines| place_label(lines, x, plot_width, &mut row_ends);
-            let wrapped = may_wrap.then(|| wrap(&mark.label, room, FontStyle::Normal));
-            let placed = wrapped.and_then(&mut place);
-            labels.push(placed.or_else(|| place(vec![fit(&mark.label, room)])));
-        }
-        let rows = float(row_ends.iter().filter(|end| end.is_finite()).count());
+        let left_out = shown.split_off(shown.len().min(MAX_MARKS));
+        let [long, short] = [Mark::long_text, Mark::short_text].map(|text| {
+            let texts = shown.iter().map(|mark| (time_to_x(mark.at_s), text(mark)));
+            LabelRows::new(texts, plot_width, !lacks_height)
+        });
+        let rows = if lacks_height || short.missing_count() < long.missing_count() {
+            short
+        } else {
+            long
+        };
         Marks {
             marks: shown,
-            labels,
-            height: if rows > 0.0 {
-                rows * ROW_HEIGHT + 4.0
+            labels: rows.labels,
+            height: if rows.row_count > 0 {
+                float(rows.row_count) * ROW_HEIGHT + 4.0
             } else {
                 0.0
             },
             left_out,
         }
+    }
+
+    /// Names the events that have no label, or are not drawn at all.
+    pub(super) fn unlabelled(&self) -> Vec<String> {
+        let drawn = self.marks.iter().zip(&self.labels);
+        let unlabelled = drawn.filter_map(|(mark, label)| label.is_none().then_some(mark));
+        let all = unlabelled.chain(&self.left_out);
+        all.map(|mark| mark.with_time()).collect()
     }
 
     /// Draws lines through all panels, and the labels above the first one.
@@ -274,16 +313,16 @@ impl<'a> Marks<'a> {
                 "There is no room for a label on {unlabelled} of the lines."
             ));
         }
-        if self.left_out > 0 {
-            caption.push(format!("{} later events are not drawn.", self.left_out));
+        if !self.left_out.is_empty() {
+            let count = self.left_out.len();
+            caption.push(format!("{count} later events are not drawn."));
         }
         caption
     }
 
     /// Describes the marks in the alternative text; empty without marks.
     pub(super) fn alt(&self) -> String {
-        let describe = |mark: &&Mark| format!("{} at {} s", mark.label, all_digits(mark.at_s));
-        let described: Vec<String> = self.marks.iter().map(describe).collect();
+        let described: Vec<String> = self.marks.iter().map(|mark| mark.with_time()).collect();
         let text = format!(" Events: {}.", super::text::list(&described, 8));
         text_if(!described.is_empty(), text)
     }

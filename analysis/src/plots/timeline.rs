@@ -14,7 +14,7 @@ use super::time::{
     Marks, SECONDS_CAPTION, TENTHS_CAPTION, TimeAxis, describe_rates, in_buckets, maximum,
     rate_curve,
 };
-use super::{Colour, Heading, Latency, Mark, MarkKind, Plot};
+use super::{Colour, Drawing, Heading, Latency, Mark, MarkKind, Plot};
 use crate::lists::{capitalized, text_if};
 use crate::number::all_digits;
 
@@ -84,6 +84,8 @@ pub(crate) struct Second {
     pub(crate) p50: Latency,
     /// The 99th percentile of response times.
     pub(crate) p99: Latency,
+    /// The longest response time.
+    pub(crate) max: Latency,
 }
 
 /// What a panel shows.
@@ -92,6 +94,7 @@ pub(crate) enum Quantity {
     Throughput,
     P50,
     P99,
+    Max,
 }
 
 /// The panels of a plot, from the top, and the names of their axes.
@@ -147,6 +150,7 @@ impl TimelinePlot {
             Quantity::Throughput => throughput(series, bucket_s),
             Quantity::P50 => latency(series, bucket_s, |second| second.p50),
             Quantity::P99 => latency(series, bucket_s, |second| second.p99),
+            Quantity::Max => latency(series, bucket_s, |second| second.max),
         };
         let curves: Vec<Curve> = self.shown().iter().map(curve).collect();
         let omits_outage = curves.iter().any(|curve| curve.omits_outage);
@@ -264,7 +268,7 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
         time_to_x,
         x.high(),
         header.width,
-        !custom.cuts_labels,
+        custom.cuts_labels,
     );
     let labels_top = header.height() + Y_NAME_HEIGHT + 4.0;
     let panel_count = scales.len();
@@ -319,9 +323,11 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
     } else {
         alt(input.shown(), input.series.len(), &marks, bucket_s)
     };
-    input
-        .heading
-        .plot_drawing(custom.finish(canvas), alt, &caption)
+    let drawing = Drawing {
+        unlabelled_events: marks.unlabelled(),
+        ..custom.finish(canvas)
+    };
+    input.heading.plot_drawing(drawing, alt, &caption)
 }
 
 /// Leaves out each segment that crosses a fault, because it would rise or fall before the fault.

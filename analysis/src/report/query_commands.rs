@@ -4,7 +4,9 @@ use super::document::Table;
 use super::query::dataset::{Dataset, same_name};
 use super::query::results::{OP, Results, Review, Split};
 use super::query::selection::Selection;
-use super::query::{Output, PlotLayout, Query, QueryError, TableFormat, TableLayout, plot, table};
+use super::query::{
+    Output, PlotFormat, PlotLayout, Query, QueryError, TableFormat, TableLayout, plot, table,
+};
 use super::sections::{summary, warnings};
 use super::user_table::{self, UserDataset};
 use super::wording::context::Context;
@@ -15,7 +17,7 @@ impl Query {
     /// Lists the settings with their values, and the metrics.
     pub fn list(&self) -> Result<Output, QueryError> {
         let split = split_by(&self.settings(&[OP.to_owned()]));
-        self.select(&self.settings(&[]), None, split, |selection| {
+        self.select(&self.settings(&[]), None, split, true, |selection| {
             let mut list = selection.list();
             if self.choices.is_none() {
                 list +=
@@ -41,35 +43,53 @@ impl Query {
         max_width: usize,
     ) -> Result<Output, QueryError> {
         let settings = self.settings(&[&layout.rows[..], &layout.cols].concat());
-        self.select(&settings, None, split_by(&settings), |selection| {
-            let (table, messages) = table::build_with_messages(selection, layout)?;
-            Ok(Output {
-                bytes: render(&table, layout, max_width).into_bytes(),
-                messages,
-            })
-        })
+        let is_for_programs = layout.format.is_machine_readable();
+        self.select(
+            &settings,
+            None,
+            split_by(&settings),
+            is_for_programs,
+            |selection| {
+                let (table, messages) = table::build_with_messages(selection, layout)?;
+                Ok(Output {
+                    bytes: render(&table, layout, max_width).into_bytes(),
+                    messages,
+                })
+            },
+        )
     }
 
     /// Draws a plot.
     pub fn plot(&self, layout: &PlotLayout) -> Result<Output, QueryError> {
         let settings = self.settings(&[std::slice::from_ref(&layout.x), &layout.series].concat());
         let split = split_by(&settings);
+        let is_for_programs = matches!(layout.format, PlotFormat::Json);
         if layout.cdf {
-            return self.select(&settings, None, split, |selection| {
+            return self.select(&settings, None, split, is_for_programs, |selection| {
                 plot::cdf::draw(selection, layout)
             });
         }
         // In a user's file, `time` is a column like any other.
         if self.choices.is_none() && same_name(&layout.x, plot::time::TIME) {
-            return self.select(&settings, None, split.over_time(), |selection| {
-                plot::time::draw(selection, layout)
-            });
+            return self.select(
+                &settings,
+                None,
+                split.over_time(),
+                is_for_programs,
+                |selection| plot::time::draw(selection, layout),
+            );
         }
         let draw = |selection: Selection<'_>| plot::sweep::draw(selection, layout);
         if layout.allows_metric_as_x() {
-            self.select(&self.settings(&layout.series), Some(&layout.x), split, draw)
+            self.select(
+                &self.settings(&layout.series),
+                Some(&layout.x),
+                split,
+                is_for_programs,
+                draw,
+            )
         } else {
-            self.select(&settings, None, split, draw)
+            self.select(&settings, None, split, is_for_programs, draw)
         }
     }
 
@@ -86,6 +106,7 @@ impl Query {
         settings: &[String],
         x_axis: Option<&str>,
         split: Split,
+        is_for_programs: bool,
         arrange: impl FnOnce(Selection<'_>) -> Result<Output, QueryError>,
     ) -> Result<Output, QueryError> {
         if let Some(choices) = &self.choices {
@@ -115,7 +136,9 @@ impl Query {
             verdict: verdict.headline,
             warn: warnings::marked_sentences,
         };
-        let dataset = Results::split(&context, split).with_review(review);
+        let dataset = Results::split(&context, split)
+            .with_review(review)
+            .for_programs(is_for_programs);
         arrange(Selection::new(&dataset, &dataset.dimensions(), self)?)
     }
 }
@@ -124,11 +147,11 @@ fn render(table: &Table, layout: &TableLayout, max_width: usize) -> String {
     match layout.format {
         TableFormat::Text => {
             text_if(layout.title.is_some(), format!("{}\n\n", table.title()))
-                + &table.text_within(max_width)
+                + &table.for_readers().text_within(max_width)
         }
         TableFormat::Csv => table.csv(),
-        TableFormat::Markdown => table.markdown_with_conditions(),
-        TableFormat::Latex => table.latex_as_arranged(),
+        TableFormat::Markdown => table.for_readers().markdown_with_conditions(),
+        TableFormat::Latex => table.for_readers().latex_as_arranged(),
         TableFormat::Json => {
             serde_json::to_string(&table.json()).expect("a table is valid JSON") + "\n"
         }

@@ -17,6 +17,7 @@ fn second(second: u32, ok: u64) -> OpSecond {
         missed: 1,
         p99_us: Some(900),
         p50_us: Some(400),
+        max_us: Some(1_000),
     }
 }
 
@@ -38,6 +39,16 @@ fn the_p99_of_a_second_is_unknown_if_one_in_100_operations_fails() {
     // A merged run has no percentile.
     assert_eq!(p99(200, 0, None), LatencyUs::None);
     assert_eq!(p99(u64::MAX, u64::MAX, Some(900)), LatencyUs::BeyondTimeout);
+}
+
+#[test]
+fn the_maximum_of_a_second_is_beyond_the_timeout_if_one_operation_fails() {
+    let complete = OpSecond {
+        missed: 0,
+        ..second(0, 5_000)
+    };
+    assert_eq!(complete.max(), LatencyUs::Known(1_000));
+    assert_eq!(second(0, 5_000).max(), LatencyUs::BeyondTimeout);
 }
 
 #[test]

@@ -125,6 +125,16 @@ impl Text {
         Text { spans, ..*self }
     }
 
+    /// Returns the text with `reword` applied to the content of each span.
+    pub(crate) fn reworded(mut self, reword: impl Fn(&str) -> String) -> Self {
+        for span in &mut self.spans {
+            if let Span::Plain(text) | Span::Code(text) | Span::Emphasis(text) = span {
+                *text = reword(text);
+            }
+        }
+        self
+    }
+
     /// Removes the warning marks, which in running text would look like footnotes.
     pub(crate) fn unmarked(mut self) -> Self {
         for span in &mut self.spans {

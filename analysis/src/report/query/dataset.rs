@@ -145,6 +145,7 @@ pub(crate) struct Distribution {
 }
 
 /// A setting, or anything else that tells rows apart.
+#[derive(Clone)]
 pub(crate) struct Dimension {
     /// The name on the command line.
     pub(crate) name: String,
@@ -173,10 +174,13 @@ pub(crate) enum DimensionKind {
 }
 
 /// A value of a dimension.
+#[derive(Clone)]
 pub(crate) struct Level {
     pub(crate) value: SettingValue,
     /// As on the command line: `20ms`.
     pub(crate) spelled: String,
+    /// What readers see in a cell or on an axis, if that is not the value.
+    pub(crate) label: Option<String>,
     /// As in a legend: `added rtt 20 ms`.
     pub(crate) phrase: String,
     /// As in a sentence: `an added RTT of 20 ms`.
@@ -291,7 +295,12 @@ pub(crate) struct SetUp {
 impl SetUp {
     /// Returns the short description, the other filters and the operation as one list.
     pub(super) fn with_selection(&self, operation: Option<&Op>) -> String {
-        let mut items = vec![self.description.short()];
+        self.selection_after(self.description.short(), operation)
+    }
+
+    /// Like [`Self::with_selection`], for any part of the description.
+    pub(super) fn selection_after(&self, description: String, operation: Option<&Op>) -> String {
+        let mut items = vec![description];
         items.extend_from_slice(&self.other_filters);
         items.extend(operation.map(|op| format!("{op} operations")));
         one_line(&join_non_empty(items, "; "))
@@ -346,6 +355,7 @@ impl Level {
         Level {
             value: SettingValue::Word(text.to_owned()),
             spelled: text.to_owned(),
+            label: None,
             phrase: text.to_owned(),
             prose: text.to_owned(),
             is_self_explanatory: true,
@@ -370,6 +380,12 @@ impl Dimension {
 
     /// Returns a value as a cell or an axis shows it. A user's label stays as it was typed.
     pub(super) fn shown(&self, row: Row) -> Option<String> {
+        let label = self.levels[row].as_ref()?.label.clone();
+        label.or_else(|| self.stored(row))
+    }
+
+    /// Returns a value as the cells of CSV and JSON have it.
+    pub(super) fn stored(&self, row: Row) -> Option<String> {
         let level = self.levels[row].as_ref()?;
         Some(match self.setting {
             Some(_) => level.value.to_string(),
@@ -410,7 +426,12 @@ impl Dimension {
         });
         let as_number = text.parse().ok().map(SettingValue::Number);
         let parsed = as_setting.or(as_number);
-        self.spelled(row) == text || parsed.is_some_and(|value| self.value(row) == Some(&value))
+        let label = self.levels[row]
+            .as_ref()
+            .and_then(|level| level.label.as_deref());
+        self.spelled(row) == text
+            || label == Some(text)
+            || parsed.is_some_and(|value| self.value(row) == Some(&value))
     }
 
     /// Returns the different values of some rows, in order.

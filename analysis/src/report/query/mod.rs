@@ -8,6 +8,7 @@
 //! | `reference.rs` | the ratios of `--relative-to` |
 //! | `notes.rs` | what readers must know about a selection |
 //! | `table.rs`, `plot/` | the layouts |
+//! | `renames.rs` | a user's own names for the values and headings of a table |
 //! | `view.rs`, `command.rs` | the same for a report, with the command that shows the same values |
 
 mod command;
@@ -15,6 +16,7 @@ pub(crate) mod dataset;
 mod notes;
 pub(super) mod plot;
 mod reference;
+mod renames;
 pub(super) mod results;
 pub(super) mod selection;
 pub(super) mod table;
@@ -25,6 +27,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 pub use plot::{PlotFormat, PlotLayout, Size};
+pub use renames::Rename;
 pub(crate) use results::{MAX_RATE, Results};
 pub use table::{TableFormat, TableLayout};
 use telegraft_formats::run_table::Choices;

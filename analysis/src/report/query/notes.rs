@@ -27,7 +27,7 @@ struct Flagged<'m> {
 }
 
 impl Selection<'_> {
-    fn rows_with_references(&self) -> Vec<Row> {
+    pub(super) fn rows_with_references(&self) -> Vec<Row> {
         let references = self.rows.iter().filter_map(|row| self.reference(*row));
         references.chain(self.rows.clone()).collect()
     }
@@ -50,7 +50,10 @@ impl Selection<'_> {
                 format!("op={op}")
             }
         });
-        let filters = self.filters.iter().map(Filter::to_string);
+        let filters = self
+            .filters
+            .iter()
+            .map(|filter| self.renamed_filter(filter).to_string());
         one_line(&join_non_empty(operation.into_iter().chain(filters), "; "))
     }
 
@@ -61,6 +64,7 @@ impl Selection<'_> {
         let scope = Scope {
             shown: shown.iter().filter_map(|one| one.result_key()).collect(),
             selected: self.filters.iter().filter_map(key_of).collect(),
+            own_names: self.own_names(),
             ..Scope::default()
         };
         let description = self.dataset.describe(&self.rows, scope);
@@ -169,12 +173,12 @@ impl Selection<'_> {
         readings.flat_map(|reading| reading.flags).collect()
     }
 
-    fn flagged<'m>(&self, metrics: &'m [MetricInfo]) -> Vec<Flagged<'m>> {
+    fn flagged<'m>(&'m self, metrics: &'m [MetricInfo]) -> Vec<Flagged<'m>> {
         let mut flagged = Vec::new();
         for &row in &self.rows {
             for metric in metrics {
                 let flags = self.ratio_or_value(row, metric).unwrap_or_default().flags;
-                let metric = metric.name.as_str();
+                let metric = self.renames.metric_name(metric);
                 flagged.extend(flags.into_iter().map(|flag| Flagged { flag, row, metric }));
             }
         }

@@ -51,7 +51,7 @@ impl Selection<'_> {
         }
         Some(Text::plain(format!(
             "A ratio needs a baseline that differs only in {}. Rows without a ratio also differ in {}.",
-            dimension.name,
+            self.renames.setting_name(dimension),
             listed(distinct(names), "or")
         )))
     }
@@ -95,7 +95,7 @@ impl Selection<'_> {
         };
         self.differences(row, other)
             .filter(|dimension| !may_differ(dimension))
-            .map(|dimension| dimension.name.as_str())
+            .map(|dimension| self.renames.setting_name(dimension))
             .collect()
     }
 

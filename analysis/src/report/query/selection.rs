@@ -8,6 +8,7 @@ use super::dataset::{
     Dataset, Dimension, DimensionKind, MetricInfo, MetricKind, Reading, Row, partition, same_name,
 };
 use super::reference::References;
+use super::renames::Renames;
 use super::{Filter, Query, QueryError};
 use crate::groups::key::Key;
 use crate::groups::withheld::Withheld;
@@ -37,6 +38,7 @@ pub(crate) struct Selection<'a> {
     pub(super) is_for_report: bool,
     /// Sentences on the rows and the metrics that the output lacks.
     pub(super) left_out: Vec<String>,
+    pub(super) renames: Renames,
 }
 
 fn unknown_name_error(kind: &str, given: &str, valid: Vec<String>) -> QueryError {
@@ -79,6 +81,7 @@ impl<'a> Selection<'a> {
             without_intervals: query.without_intervals,
             is_for_report: false,
             left_out: Vec::new(),
+            renames: Renames::default(),
         };
         if selection.rows.is_empty() {
             return Err(QueryError::Conflict(
@@ -225,9 +228,10 @@ impl<'a> Selection<'a> {
         let mut all = Vec::new();
         for metric in metrics {
             let clauses = self.withheld_clauses(metric).into_iter();
-            all.extend(clauses.map(|clause| (&metric.name, clause)));
+            let name = self.renames.metric_name(metric);
+            all.extend(clauses.map(|clause| (name, clause)));
         }
-        let sentence = |same: Vec<(&String, String)>| {
+        let sentence = |same: Vec<(&str, String)>| {
             let names = listed(same.iter().map(|(name, _)| name), "and");
             let (_, clause) = &same[0];
             match same.len() {

@@ -2,12 +2,13 @@
 
 use super::QueryError;
 use super::dataset::{
-    Dimension, Flag, MetricInfo, MetricKind, Reading, Row, label, partition, same_name,
+    Dimension, Flag, MetricInfo, MetricKind, Reading, Row, SetUp, label, partition, same_name,
 };
 use super::notes;
+use super::renames::{Rename, Renames};
 use super::selection::Selection;
 use crate::groups::distortion::Distortion;
-use crate::lists::{join_non_empty, listed};
+use crate::lists::{join_non_empty, listed, text_if};
 use crate::number::Number;
 use crate::report::document::text::one_line;
 use crate::report::document::{
@@ -28,6 +29,10 @@ pub struct TableLayout {
     pub metrics: Vec<String>,
     /// Replaces the generated title.
     pub title: Option<String>,
+    /// Replaces the description of the experiment. An empty text removes it.
+    pub subtitle: Option<String>,
+    /// The user's own names for values and headings.
+    pub renames: Vec<Rename>,
     /// The file's name without its extension, from which the LaTeX label is made.
     pub name: String,
     /// The output format.
@@ -48,6 +53,55 @@ pub enum TableFormat {
     #[strum(serialize = "latex", serialize = "tex")]
     Latex,
     Json,
+}
+
+impl TableFormat {
+    /// Whether a program reads the table. Its cells are then plain numbers, and their flags get a
+    /// column.
+    pub(crate) fn is_machine_readable(self) -> bool {
+        matches!(self, TableFormat::Csv | TableFormat::Json)
+    }
+}
+
+const UNUSED_WORDS_NOTE: &str =
+    "CSV and JSON keep their cells and keys, so --rename and --subtitle have no effect.";
+
+/// The metrics and the dimensions of a table.
+pub(super) struct Arrangement<'a> {
+    pub(super) metrics: Vec<MetricInfo>,
+    /// The dimensions of `--rows` and `--cols`.
+    chosen: Vec<&'a Dimension>,
+    pub(super) rows: Vec<&'a Dimension>,
+    pub(super) columns: Vec<&'a Dimension>,
+    /// The dimensions that follow from the `columns`. A note has their values.
+    pub(super) implied: Vec<&'a Dimension>,
+}
+
+impl<'a> Arrangement<'a> {
+    /// Drops the rows of the selection that the table cannot show.
+    pub(super) fn new(
+        selection: &mut Selection<'a>,
+        layout: &TableLayout,
+    ) -> Result<Self, QueryError> {
+        let metrics = selection.choose_metrics(&layout.metrics)?;
+        let chosen = selection.choose_dimensions(&[&layout.rows[..], &layout.cols].concat())?;
+        let (rows, columns) = chosen.split_at(layout.rows.len());
+        let varying = if columns.is_empty() {
+            selection.other_row_dimensions(&chosen)
+        } else {
+            selection.other_varying_dimensions(&chosen)
+        };
+        let (implied, others): (Vec<_>, Vec<_>) = varying
+            .into_iter()
+            .partition(|dimension| dimension.follows_from(columns, &selection.rows));
+        Ok(Arrangement {
+            metrics,
+            rows: [rows, &others].concat(),
+            columns: columns.to_vec(),
+            implied,
+            chosen,
+        })
+    }
 }
 
 /// How the numbers of a column are rounded.
@@ -74,11 +128,22 @@ struct Builder<'a> {
 
 /// Returns the table, and the warnings and notes that the command prints on stderr.
 pub(crate) fn build_with_messages(
-    mut selection: Selection<'_>,
+    selection: Selection<'_>,
     layout: &TableLayout,
 ) -> Result<(Table, Vec<String>), QueryError> {
+    // A wrong name is an error in every format.
+    let mut renames = Renames::resolve(&selection, layout)?;
+    if layout.format.is_machine_readable() {
+        renames = Renames::default();
+    }
+    let dimensions = renames.dimensions(selection.dimensions);
+    let mut selection = selection.with_renames(renames, &dimensions);
     let table = build(&mut selection, layout)?;
     let mut messages = selection.warnings();
+    let has_own_words = layout.subtitle.is_some() || !layout.renames.is_empty();
+    if has_own_words && layout.format.is_machine_readable() {
+        messages.push(UNUSED_WORDS_NOTE.to_owned());
+    }
     if layout.format == TableFormat::Csv && !selection.filters.is_empty() {
         messages.push(format!("Selection: {}.", selection.scope(None)));
     }
@@ -97,20 +162,17 @@ pub(super) fn build(
     selection: &mut Selection<'_>,
     layout: &TableLayout,
 ) -> Result<Table, QueryError> {
-    let metrics = selection.choose_metrics(&layout.metrics)?;
-    let chosen = selection.choose_dimensions(&[&layout.rows[..], &layout.cols].concat())?;
-    let (row_dimensions, column_dimensions) = chosen.split_at(layout.rows.len());
-    let varying = if column_dimensions.is_empty() {
-        selection.other_row_dimensions(&chosen)
-    } else {
-        selection.other_varying_dimensions(&chosen)
-    };
-    let (implied, other_dimensions): (Vec<_>, Vec<_>) = varying
-        .into_iter()
-        .partition(|dimension| dimension.follows_from(column_dimensions, &selection.rows));
-    let row_dimensions = [row_dimensions, &other_dimensions].concat();
+    let Arrangement {
+        metrics,
+        chosen,
+        rows: row_dimensions,
+        columns: column_dimensions,
+        implied,
+    } = Arrangement::new(selection, layout)?;
+    let column_dimensions = &column_dimensions[..];
     let shown = [&row_dimensions, column_dimensions].concat();
     let mut annotations = selection.annotate(&metrics, &shown);
+    selection.renames.reword(&mut annotations);
     let caption = annotations
         .caption
         .then(annotations.trials)
@@ -128,20 +190,29 @@ pub(super) fn build(
         selection
             .left_out
             .retain(|sentence| !reasons.contains(sentence));
-        annotations.notes.extend(reasons.iter().map(Text::plain));
+        let reasons = reasons
+            .iter()
+            .map(|reason| selection.renames.in_prose(reason));
+        annotations.notes.extend(reasons.map(Text::plain));
     }
 
     let set_up = selection.set_up(&metrics, &[&shown[..], &implied].concat());
+    let subtitle = (layout.subtitle.as_deref()).filter(|_| !layout.format.is_machine_readable());
+    if let Some(subtitle) = subtitle {
+        annotations.notes.extend(subtitle_notes(subtitle, &set_up));
+    }
     let lines = selection.lines(&row_dimensions, column_dimensions);
     let title = layout
         .title
         .clone()
-        .unwrap_or_else(|| title(&metrics, &chosen));
+        .unwrap_or_else(|| renamed_title(&metrics, &chosen, &selection.renames));
     let mut builder = Builder {
         table: Table {
             own_title: Some(one_line(&title)),
             // A command's caption has its filters as they were typed.
-            set_up: if selection.is_for_report {
+            set_up: if subtitle.is_some() {
+                String::new()
+            } else if selection.is_for_report {
                 set_up.with_selection(annotations.operation.as_ref())
             } else {
                 set_up.description.short()
@@ -180,7 +251,7 @@ pub(super) fn build(
             let header = join_non_empty(
                 [
                     label(column_rows[0], column_dimensions),
-                    metric.header.clone(),
+                    selection.renames.metric_header(metric).to_owned(),
                 ],
                 " ",
             );
@@ -198,9 +269,30 @@ pub(super) fn build(
 
 /// For example `Throughput and p99 latency by replicas`.
 pub(super) fn title(metrics: &[MetricInfo], by: &[&Dimension]) -> String {
-    let metrics = listed(metrics.iter().map(|metric| &metric.header), "and");
-    let by = listed(by.iter().map(|dimension| &dimension.header), "and");
+    renamed_title(metrics, by, &Renames::default())
+}
+
+fn renamed_title(metrics: &[MetricInfo], by: &[&Dimension], renames: &Renames) -> String {
+    let metrics = listed(
+        metrics.iter().map(|metric| renames.metric_header(metric)),
+        "and",
+    );
+    let by = listed(
+        by.iter().map(|dimension| renames.setting_header(dimension)),
+        "and",
+    );
     capitalized(&join_non_empty([metrics, by], " by "))
+}
+
+/// Returns the notes that take the place of the description: the user's text, and the offered load.
+fn subtitle_notes(subtitle: &str, set_up: &SetUp) -> Vec<Text> {
+    let load = set_up.description.offered_load(set_up.has_throughput);
+    let texts = [
+        one_line(subtitle).trim().to_owned(),
+        text_if(!load.is_empty(), format!("Load: {load}.")),
+    ];
+    let texts = texts.into_iter().filter(|text| !text.is_empty());
+    texts.map(Text::plain).collect()
 }
 
 /// Reduces a file name to what the names of LaTeX labels and macros can have.
@@ -235,20 +327,28 @@ impl Builder<'_> {
 
     fn add_setting(&mut self, dimension: &Dimension, lines: &[Vec<Row>]) {
         let rows = || lines.iter().map(|line| line[0]);
-        let is_numeric =
-            rows().all(|row| dimension.number(row).is_some() || dimension.value(row).is_none());
+        let label = |row: Row| dimension.levels[row].as_ref()?.label.clone();
+        let is_numeric = rows().all(|row| {
+            label(row).is_none()
+                && (dimension.number(row).is_some() || dimension.value(row).is_none())
+        });
         let cells = rows().map(|row| match dimension.number(row).map(Number::setting) {
             Some(number) if self.is_number_cell(number, dimension, row) => Cell::Number(number),
-            _ => dimension.shown(row).map_or(Cell::Unknown, Cell::Text),
+            _ => dimension.stored(row).map_or(Cell::Unknown, Cell::Text),
         });
         let cells: Vec<Cell> = cells.collect();
-        let [key, header] = [&dimension.key, &dimension.header].map(|text| one_line(text));
+        let key = one_line(&dimension.key);
+        let header = one_line(&self.selection.renames.setting_header(dimension));
         let mut column = if is_numeric {
             Column::owned_number(key, header, "")
         } else {
             Column::owned_text(key, header)
         };
         column.is_setting = true;
+        let labels = rows().zip(&cells);
+        column.labels = labels
+            .filter_map(|(row, cell)| Some((cell.shown(), label(row)?)))
+            .collect();
         self.push(column, cells);
     }
 
@@ -280,10 +380,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Whether a program reads the table. Its cells are then plain numbers, and their flags get a
-    /// column.
     fn is_machine_readable(&self) -> bool {
-        matches!(self.format, TableFormat::Csv | TableFormat::Json)
+        self.format.is_machine_readable()
     }
 
     /// Returns the metrics that programs also get under a second key: those that the user has not
@@ -303,7 +401,8 @@ impl Builder<'_> {
     /// Adds the values of `rows`, one for each line, and their ratios.
     fn add_metric(&mut self, metric: &MetricInfo, key: &str, header: &str, rows: &[Option<Row>]) {
         let selection = self.selection;
-        let column = Column::owned_number(one_line(key), one_line(header), metric.unit);
+        let unit = selection.renames.metric_unit(metric);
+        let column = Column::owned_number(one_line(key), one_line(header), unit);
         let digits = match metric.kind {
             MetricKind::Count => Digits::Count,
             MetricKind::Latency | MetricKind::Other => Digits::Measurement,
@@ -392,6 +491,9 @@ impl Builder<'_> {
         if self.is_machine_readable() {
             self.push(Column::text("flags", "flags"), flags);
         }
+        self.selection
+            .renames
+            .rename_columns(&mut self.table.columns);
         // Programs get the same columns for any number of trials.
         let keeps_empty = self.is_machine_readable() && !self.selection.without_intervals;
         self.table.without_columns(|column, cells| {

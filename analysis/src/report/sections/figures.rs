@@ -109,7 +109,7 @@ fn percentile_series(
     let scheduled = pooled.latencies.count().saturating_add(pooled.missed) as f64;
     let max_quantile = 1.0 - 0.5 / scheduled.max(1.0);
     let points = points.map(|(quantile, us)| (quantile.min(max_quantile), ms(us)));
-    let mut label = group.system();
+    let mut label = group.system_for_readers();
     if pooled.left_out > 0 {
         let valid = group.included_runs.len();
         let drawn = valid.saturating_sub(pooled.left_out);

@@ -6,9 +6,8 @@ use std::cmp::Reverse;
 use telegraft_formats::results::Measurement;
 use telegraft_formats::results::cause::{Cause, DELAYED_ACK, DELAYED_ACK_ADVICE};
 
-use super::results::systems::MIN_DURABLE_FLUSHES;
 use crate::groups::faults::fault_free;
-use crate::groups::group::Group;
+use crate::groups::group::{Group, MIN_DURABLE_FLUSHES};
 use crate::input::op::SEND;
 use crate::input::run::P50;
 use crate::input::system::has_system_file;

@@ -37,7 +37,11 @@ pub(crate) fn doubts(groups: &[&Group<'_>]) -> Vec<Doubt> {
     for group in groups {
         doubts.extend(group.distortions().into_iter().map(|distortion| Doubt {
             distortion,
-            subject: format!("{}, {}", group.config().workload, group.system()),
+            subject: format!(
+                "{}, {}",
+                group.config().workload,
+                group.system_for_readers()
+            ),
         }));
     }
     doubts

@@ -34,9 +34,15 @@ impl Switch {
     }
 }
 
+/// Returns a row's value with its unit, as readers see it.
+pub(crate) fn amount(setting: Setting, row: &RunLine) -> String {
+    row.label_of(setting)
+        .map_or_else(|| setting.amount(row), str::to_owned)
+}
+
 /// Names a setting with a row's value, so that it can follow "with": `no fsync`, `5 ms RTT`.
 pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
-    let amount = setting.amount(row);
+    let amount = amount(setting, row);
     if let Some(switch) = Switch::for_setting(setting, row) {
         let no = if switch.is_on { "" } else { "no " };
         return format!("{no}{}", switch.noun);
@@ -88,7 +94,7 @@ pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
 
 /// Returns a value without its noun, if that is clear once the sentence has named the setting.
 fn bare_value(named: Setting, row: &RunLine) -> Option<String> {
-    let amount = named.amount(row);
+    let amount = amount(named, row);
     let is_number = amount.starts_with(|c: char| c.is_ascii_digit());
     let is_plain_number = is_number && named != Setting::Cpus;
     let is_plain_none = amount == "none" && named != Setting::Durability;

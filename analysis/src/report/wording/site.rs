@@ -1,5 +1,6 @@
 //! Where the replicas and the load of a run ran.
 
+use telegraft_formats::results::Testbed;
 use telegraft_formats::settings::Setting;
 
 use super::phrases::pluralize;
@@ -19,6 +20,28 @@ pub(crate) fn is_simulated(run: &Run) -> bool {
     run.config().places().is_some() || Setting::except_system_and_replicas().any(is_slower)
 }
 
+/// Hosts with the same kernel are one machine.
+fn machine_count(testbed: &Testbed) -> usize {
+    let hosts = testbed.hosts.iter();
+    distinct(hosts.map(|host| host.environment.boot_id.as_ref().unwrap_or(&host.name))).len()
+}
+
+/// Describes the machines of `--hosts`: `a testbed of 3 hosts that share 1 machine`. A run with few
+/// replicas does not use them all. Returns `None` for a run without hosts.
+pub(crate) fn testbed(data: &Data, run: &Run) -> Option<String> {
+    run.config().hosts.as_ref()?;
+    let Some(testbed) = &data.sources[run.source].testbed else {
+        return Some("replicas on other hosts".to_owned());
+    };
+    let hosts = testbed.hosts.len();
+    let machines = machine_count(testbed);
+    let shared = text_if(
+        machines < hosts,
+        format!(" that share {}", pluralize(machines, "machine")),
+    );
+    Some(format!("a testbed of {}{shared}", pluralize(hosts, "host")))
+}
+
 /// Says where a run ran.
 pub(crate) fn sentence(data: &Data, run: &Run) -> String {
     let source = &data.sources[run.source];
@@ -31,11 +54,7 @@ pub(crate) fn sentence(data: &Data, run: &Run) -> String {
         return match &source.testbed {
             Some(testbed) => {
                 let hosts = testbed.hosts.len();
-                let kernels = testbed
-                    .hosts
-                    .iter()
-                    .map(|host| host.environment.boot_id.as_ref().unwrap_or(&host.name));
-                let machines = distinct(kernels).len();
+                let machines = machine_count(testbed);
                 let shared = text_if(
                     machines < hosts,
                     format!(", which shared {}", pluralize(machines, "machine")),

@@ -5,8 +5,8 @@ use telegraft_cluster::log::Durability;
 use super::document::{Invalid, Item, Table};
 use super::{RunSettings, SuiteError, Sweep, round_trips};
 use crate::places::Places;
-use crate::settings::sites::Form;
-use crate::settings::{Setting, Topic, Value};
+use crate::settings::sites::{Form, WORLD};
+use crate::settings::{Added, Setting, Topic, Value};
 use crate::systems::{Promise, System};
 use crate::workload::bounds::MAX_RUNS;
 
@@ -72,22 +72,35 @@ fn why_not_slower(configuration: &RunSettings) -> Option<&'static str> {
     None
 }
 
+/// Names the option that gives a setting its value. A table of round trips has only its key in a
+/// suite.
+fn option_name(setting: Setting, settings: &Added) -> String {
+    match setting {
+        Setting::RoundTrips if settings.text(setting) == Some(WORLD) => {
+            format!("--network {WORLD}")
+        }
+        Setting::RoundTrips => setting.key().to_owned(),
+        _ => format!("--{}", setting.name()),
+    }
+}
+
 /// Checks that a configuration's system, workload and timeouts allow its sites and its slow disk.
 pub(super) fn check_configuration(configuration: &RunSettings) -> Result<(), SuiteError> {
     let settings = &configuration.extra_settings;
-    let Some(key) = Places::first_setting(settings).map(|setting| setting.key()) else {
+    let Some(setting) = Places::first_setting(settings) else {
         return Ok(());
     };
+    let option = option_name(setting, settings);
     let system = configuration.system;
     let workload = &configuration.workload.name;
     let can_simulate_delays = system.promises().has(Promise::Conditions);
     let why = if !can_simulate_delays {
         format!(
-            "{system} cannot have {key}, because only Telegraft's replicas delay single links and disks: leave {system} out"
+            "{system} cannot have {option}, because only Telegraft's replicas delay single links and disks: leave {system} out"
         )
     } else if !configuration.workload.faults.is_empty() {
         format!(
-            "workload {workload} has faults, and with {key} the leader is pinned: leave one of them out"
+            "workload {workload} has faults, and with {option} the leader is pinned: leave one of them out"
         )
     } else if let Some(why) = why_not_slower(configuration) {
         why.to_owned()

@@ -6,7 +6,7 @@ use std::time::Duration;
 use telegraft_formats::results::DelayBy;
 use telegraft_formats::suite::{self, JobOptions, OpenedSuite, Suite, SuiteError, interleave};
 use telegraft_formats::systems::{Promise, System};
-use telegraft_formats::workload::{Targets, Workload};
+use telegraft_formats::workload::{Fault, Targets, Workload};
 use telegraft_generator::driver;
 use telegraft_generator::plan::{Replay, Scenario};
 
@@ -159,8 +159,8 @@ impl Plan {
 pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobError> {
     let configurations = suite.resolve()?;
     if configurations.is_empty() {
-        let why = "nothing is left to run: choose a workload that the systems can run, such as write-heavy";
-        return Err(SuiteError::Override(why.to_owned()).into());
+        let why = format!("nothing is left to run: {}", advice_without_runs(suite));
+        return Err(SuiteError::Override(why).into());
     }
     let mut cache = RecordingCache::default();
     let proxied_configurations = configurations.iter().filter(|settings| {
@@ -186,6 +186,28 @@ pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobErr
     }
     check_forwarding(&runs)?;
     Ok((runs, cache.description))
+}
+
+/// Says what to change if no system can run any workload. Another workload does not help against a
+/// `--fault`, which every workload gets.
+fn advice_without_runs(suite: &Suite) -> String {
+    let lacks = |promise| {
+        let mut systems = suite.systems.iter();
+        systems.all(|system| !system.promises().has(promise))
+    };
+    let is_impossible = |fault: &&Fault| {
+        lacks(Promise::Stores) || (fault.action.changes_members() && lacks(Promise::Members))
+    };
+    let mut faults = suite.workloads.iter().flat_map(|workload| &workload.faults);
+    let Some(fault) = faults.find(is_impossible) else {
+        return "choose a workload that the systems can run, such as write-heavy".to_owned();
+    };
+    let systems: Vec<String> = suite.systems.iter().map(System::to_string).collect();
+    format!(
+        "{} cannot have --fault action={}. Leave out that fault, or measure telegraft",
+        systems.join(" and "),
+        fault.action
+    )
 }
 
 /// Refuses runs in which a system would avoid a part of the delay that the others get.

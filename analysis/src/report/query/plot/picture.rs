@@ -4,10 +4,11 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{PlotFormat, PlotLayout, Size};
+use crate::input::op::Op;
 use crate::lists::{join_non_empty, present, text_if};
 use crate::plots::{Custom, Heading, PNG_SCALE, Plot, marked_label};
 use crate::report::document::{CpuLimitNote, Text, doubts};
-use crate::report::query::dataset::Annotations;
+use crate::report::query::dataset::{Annotations, SetUp};
 use crate::report::query::selection::Selection;
 use crate::report::query::{Output, QueryError};
 use crate::report::wording::cells::heading;
@@ -17,9 +18,12 @@ pub(super) struct Picture<'a> {
     layout: &'a PlotLayout,
     pub(super) custom: Custom,
     pub(super) messages: Vec<String>,
-    /// The subtitle with the short description of the experiment. If there is no room for it, the
-    /// subtitle of `custom` stays, which has only the selection and the essentials.
-    described_subtitle: Option<String>,
+    /// The subtitle with the short description of the experiment, and then those with fewer and
+    /// fewer of its phrases. If none has room, the subtitle of `custom` stays, which has only the
+    /// selection and the essentials.
+    described_subtitles: Vec<String>,
+    /// The operation and the filters: the last subtitle that a small plot keeps.
+    selection: String,
     /// The offered load, for a plot without the description. It follows the other notes.
     offered_load: Option<String>,
     cpu_limit: Option<CpuLimitNote>,
@@ -71,6 +75,21 @@ const SHORT_REASON: &str = "may be distorted";
 /// Stands in a plot over time of a run that the results exclude.
 pub(super) const INVALID_RUN_WARNING: &str = "Warning: includes an invalid run.";
 
+/// Returns the subtitles that describe the experiment, from the whole one to the shortest.
+fn described_subtitles(set_up: &SetUp, operation: Option<&Op>, essentials: &str) -> Vec<String> {
+    let subtitle = |description| {
+        let described = set_up.selection_after(description, operation);
+        join_non_empty([described, essentials.to_owned()], "; ")
+    };
+    let descriptions = set_up.description.shortened(set_up.has_throughput);
+    let mut subtitles: Vec<String> = descriptions.into_iter().map(subtitle).collect();
+    if !set_up.remarks.is_empty() {
+        let whole = join_non_empty([subtitles[0].clone(), set_up.remarks.join("; ")], "; ");
+        subtitles.insert(0, whole);
+    }
+    subtitles
+}
+
 impl<'a> Picture<'a> {
     pub(super) fn new(
         layout: &'a PlotLayout,
@@ -83,16 +102,15 @@ impl<'a> Picture<'a> {
         let set_up = annotations.set_up;
         messages.extend(set_up.cpu_limit.map(CpuLimitNote::sentence));
         let essentials = annotations.essentials.join("; ");
-        let described = set_up.with_selection(annotations.operation.as_ref());
-        let described = join_non_empty(
-            [described, essentials.clone(), set_up.remarks.join("; ")],
-            "; ",
-        );
-        let has_description = layout.subtitle.is_none() && !set_up.description.is_empty();
+        let described_subtitles = if layout.subtitle.is_none() && !set_up.description.is_empty() {
+            described_subtitles(&set_up, annotations.operation.as_ref(), &essentials)
+        } else {
+            Vec::new()
+        };
         let offered_load = set_up.description.offered_load(set_up.has_throughput);
-        let scope = selection.scope(annotations.operation);
-        let faults = set_up.description.faults_and_polls();
-        let scope = join_non_empty([scope, faults, essentials], "; ");
+        let selection = selection.scope(annotations.operation);
+        let described = set_up.description.essentials();
+        let scope = join_non_empty([selection.clone(), described, essentials], "; ");
         let custom = Custom {
             title: layout.title.clone().unwrap_or_default(),
             subtitle: layout.subtitle.clone().unwrap_or(scope),
@@ -117,7 +135,8 @@ impl<'a> Picture<'a> {
             layout,
             custom,
             messages,
-            described_subtitle: has_description.then_some(described),
+            described_subtitles,
+            selection,
             offered_load: (!offered_load.is_empty()).then_some(offered_load),
             cpu_limit: set_up.cpu_limit,
             legend_title: annotations
@@ -136,6 +155,16 @@ impl<'a> Picture<'a> {
             Some(plot) => plot,
             None => self.draw_within_size(&draw)?,
         };
+        if self.custom.cuts_subtitle() {
+            self.messages
+                .push("--size leaves no room for the end of --subtitle.".to_owned());
+        }
+        if !plot.drawing.unlabelled_events.is_empty() {
+            self.messages.push(format!(
+                "The plot has no room to label these events: {}.",
+                plot.drawing.unlabelled_events.join("; ")
+            ));
+        }
         let png_scale = self.layout.size.map_or(PNG_SCALE, |size| size.png_scale);
         Ok(Output {
             bytes: match self.layout.format {
@@ -157,43 +186,50 @@ impl<'a> Picture<'a> {
         })
     }
 
-    /// Draws the plot with all its texts. Returns `None` if they leave the data too little room.
+    /// Draws the plot with its notes, and with as much of the description as leaves the data enough
+    /// room. Returns `None` if even the shortest description takes too much.
     fn draw_described(&mut self, draw: impl Fn(&Custom) -> Plot) -> Option<Plot> {
-        let subtitle = self.described_subtitle.clone()?;
         let mut custom = Custom {
-            subtitle,
             legend_title: self.legend_title.clone(),
             ..self.custom.clone()
         };
         custom
             .notes
             .extend(self.cpu_limit.map(CpuLimitNote::phrase));
-        let plot = draw(&custom);
-        let is_crowded =
-            custom.is_crowded_by_notes() || custom.is_crowded_by_subtitle(plot.drawing.height);
-        if is_crowded || self.excess_percent(&plot).is_some() {
-            self.messages.push(format!(
-                "The plot has no room for its set-up. Put it into your caption: {}.",
-                custom.subtitle
-            ));
-            return None;
+        for (nth, subtitle) in self.described_subtitles.iter().enumerate() {
+            custom.subtitle.clone_from(subtitle);
+            let plot = draw(&custom);
+            let is_crowded =
+                custom.is_crowded_by_notes() || custom.is_crowded_by_subtitle(plot.drawing.height);
+            if !is_crowded && self.excess_percent(&plot).is_none() {
+                self.custom = custom;
+                return Some(plot);
+            }
+            if nth == 0 {
+                self.messages.push(format!(
+                    "The plot has no room for its whole set-up. Put it into your caption: {subtitle}."
+                ));
+            }
         }
-        self.custom = custom;
-        Some(plot)
+        None
     }
 
     /// Draws the plot without the description, and drops further texts until it fits `--size`.
     fn draw_within_size(&mut self, draw: impl Fn(&Custom) -> Plot) -> Result<Plot, QueryError> {
         let mut plot = draw(&self.custom);
         if self.excess_percent(&plot).is_some() && self.layout.subtitle.is_none() {
-            let scope = std::mem::take(&mut self.custom.subtitle);
+            let scope = std::mem::replace(&mut self.custom.subtitle, self.selection.clone());
             // The printed set-up says the same.
-            if self.described_subtitle.is_none() {
+            if self.described_subtitles.is_empty() {
                 self.messages.push(format!(
                     "--size leaves no room for the subtitle. Put it into your caption: {scope}."
                 ));
             }
             plot = draw(&self.custom);
+            if self.excess_percent(&plot).is_some() {
+                self.custom.subtitle.clear();
+                plot = draw(&self.custom);
+            }
         }
         let pauses = self.cpu_limit.map(CpuLimitNote::phrase);
         if self.layout.subtitle.is_some() {

@@ -1,6 +1,7 @@
 //! Converts the seconds and the events of a run for a plot over time.
 
 use telegraft_formats::results::{EventKind, EventRow, LAST_WRITE};
+use telegraft_formats::workload::FaultTarget;
 
 use crate::input::faults::RunFault;
 use crate::input::op::{ALL, Op};
@@ -34,6 +35,7 @@ pub(crate) fn series(run: &Run, op: &Op) -> Option<Series> {
         ops_per_s: second.ok_per_s(duration_s),
         p50: latency_in_plot(second.p50()),
         p99: latency_in_plot(second.p99()),
+        max: latency_in_plot(second.max()),
     });
     // Faults and short runs need a finer resolution than seconds.
     let is_coarse = run.events.is_empty() && !is_short(run);
@@ -76,7 +78,23 @@ fn event_label(event: &EventRow) -> String {
         Some(EventKind::Vote) => format!("replica {replica} is a voter"),
         Some(EventKind::Died) => format!("replica {replica} died"),
         Some(EventKind::Mend) => format!("reconnect replica {replica}"),
+        // The event has the id of the new replica, and the role of the old one.
+        Some(EventKind::Replace) => match event.detail.parse::<FaultTarget>() {
+            Ok(role) => format!("replace {role} by replica {replica}"),
+            Err(_) => format!("replace a replica by replica {replica}"),
+        },
         _ => format!("{} replica {replica}", event.event),
+    }
+}
+
+/// For example `kill 1`.
+fn short_event_label(event: &EventRow) -> String {
+    let replica = event.replica;
+    match event.event.known() {
+        Some(EventKind::Vote) => format!("voter {replica}"),
+        Some(EventKind::Mend) => format!("heal {replica}"),
+        Some(EventKind::Replace) => format!("replace by {replica}"),
+        _ => format!("{} {replica}", event.event),
     }
 }
 
@@ -85,20 +103,21 @@ pub(crate) fn marks(run: &Run) -> Vec<Mark> {
     let mut marks = Vec::new();
     let mut last_checkpoint_s = f64::NEG_INFINITY;
     for event in &run.events {
-        let label = if event.event == EventKind::Checkpoint {
+        let (label, short_label) = if event.event == EventKind::Checkpoint {
             if !run.has_faults() || event.at_s < last_checkpoint_s + SAME_CHECKPOINT_S {
                 continue;
             }
             last_checkpoint_s = event.at_s;
-            event.event.to_string()
+            (event.event.to_string(), None)
         } else if event.event.as_str() == LAST_WRITE {
             continue;
         } else {
-            event_label(event)
+            (event_label(event), Some(short_event_label(event)))
         };
         marks.push(Mark {
             at_s: event.at_s,
             label,
+            short_label,
             kind: if event.event == EventKind::Leader {
                 MarkKind::Leader
             } else {

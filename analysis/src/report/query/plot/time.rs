@@ -1,6 +1,6 @@
 //! Plots one trial of each configuration over time, with its faults.
 
-use telegraft_formats::results::{EventKind, EventRow};
+use telegraft_formats::results::{EventKind, EventRow, Percentile};
 use telegraft_formats::workload::FaultTarget;
 
 use super::lines::Lines;
@@ -70,10 +70,10 @@ pub(crate) fn draw(
 
     let mut drawn = rows.iter().filter_map(|row| dataset.run(*row));
     let is_mixed = drawn.any(|(run, op)| op == ALL && run.operations().count() > 1);
-    let y_names = metrics.iter().map(|metric| y_name(metric, is_mixed));
+    let named = |(quantity, metric)| (quantity, y_name(quantity, metric, is_mixed));
     let mut axes = Axes {
         x: layout.x_name(SECONDS),
-        panels: quantities.into_iter().zip(y_names).collect(),
+        panels: quantities.into_iter().zip(&metrics).map(named).collect(),
     };
     layout.rename_y(axes.panels.iter_mut().map(|(_, name)| name))?;
 
@@ -123,7 +123,7 @@ fn panels(
     for name in names {
         let Some((quantity, metric)) = panel(dataset, name) else {
             return Err(QueryError::Conflict(format!(
-                "--x time shows throughput, p50 and p99, but not {name:?}"
+                "--x time shows throughput, p50, p99 and max, but not {name:?}"
             )));
         };
         panels.retain(|(earlier, _)| *earlier != quantity);
@@ -138,6 +138,7 @@ fn panel(dataset: &dyn Dataset, name: &str) -> Option<(Quantity, MetricInfo)> {
         Metric::AchievedPerS => Quantity::Throughput,
         Metric::P50 => Quantity::P50,
         Metric::P99 => Quantity::P99,
+        Metric::Response(at) if at == Percentile::per_mille(1000) => Quantity::Max,
         _ => return None,
     };
     Some((quantity, metric))
@@ -153,10 +154,10 @@ fn line(dataset: &dyn Dataset, row: Row) -> Option<(&Run, Series)> {
 }
 
 /// `intervals.csv` has percentiles only for each kind of operation, and not for a mix.
-fn y_name(metric: &MetricInfo, is_mixed: bool) -> String {
-    let is_latency = metric.run_metric != Some(Metric::AchievedPerS);
+fn y_name(quantity: Quantity, metric: &MetricInfo, is_mixed: bool) -> String {
+    let is_percentile = matches!(quantity, Quantity::P50 | Quantity::P99);
     let header =
-        metric.header.clone() + &text_if(is_mixed && is_latency, " of the slowest op type");
+        metric.header.clone() + &text_if(is_mixed && is_percentile, " of the slowest op type");
     with_unit(&header, metric.unit)
 }
 
@@ -205,6 +206,7 @@ fn marks(runs: &[&Run], names: &[String]) -> Vec<Mark> {
         marks.push(Mark {
             at_s: event.at_s,
             label,
+            short_label: None,
             kind: MarkKind::Fault,
         });
     }

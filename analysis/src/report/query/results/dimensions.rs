@@ -69,7 +69,9 @@ impl Results<'_> {
                 Key::Of(_) => DimensionKind::Plain,
             },
             setting: key.setting(),
-            levels: self.entries.iter().map(|entry| entry.level(key)).collect(),
+            levels: (self.entries.iter())
+                .map(|entry| entry.level(key, self.is_for_programs))
+                .collect(),
         }
     }
 
@@ -107,6 +109,7 @@ impl Entry<'_> {
         Some(Level {
             value: SettingValue::Number(trial.into()),
             spelled: trial.to_string(),
+            label: None,
             phrase: format!("trial {trial}"),
             prose: format!("trial {trial}"),
             is_self_explanatory: true,
@@ -115,7 +118,7 @@ impl Entry<'_> {
         })
     }
 
-    fn level(&self, key: Key) -> Option<Level> {
+    fn level(&self, key: Key, is_for_programs: bool) -> Option<Level> {
         let line = self.group.config();
         let setting = match key {
             Key::Workload => return Some(Level::word(&line.workload)),
@@ -125,14 +128,19 @@ impl Entry<'_> {
         let value = key.value(&self.group)?;
         let definition = setting.definition();
         let spelled = Results::spelled(&self.group, setting);
+        let label = line.label_of(setting).filter(|_| !is_for_programs);
         Some(Level {
             is_default: definition
                 .usual
                 .is_some_and(|usual| setting.shown(usual) == value),
             value,
             spelled,
-            phrase: match setting {
-                Setting::MessageBytes | Setting::Build | Setting::Cpus => key.phrase(&self.group),
+            label: label.map(str::to_owned),
+            phrase: match (setting, label) {
+                (_, Some(label)) => format!("{} {label}", setting.names().title),
+                (Setting::MessageBytes | Setting::Build | Setting::Cpus, _) => {
+                    key.phrase(&self.group)
+                }
                 _ => setting.label(line),
             },
             prose: prose(setting, &self.group),

@@ -28,7 +28,7 @@ use crate::report::wording::{cpu_limit, election_timeouts};
 use crate::stats::Estimate;
 
 pub(crate) const OP: &str = "op";
-const DIRECTORY: &str = "directory";
+pub(super) const DIRECTORY: &str = "directory";
 const ROLE: &str = "role";
 pub(super) const TRIAL: &str = "trial";
 
@@ -40,6 +40,8 @@ pub(crate) struct Results<'a> {
     split: Split,
     entries: Vec<Entry<'a>>,
     review: Option<Review>,
+    /// Whether the names of columns and series are keys in CSV or JSON, and so are not reworded.
+    is_for_programs: bool,
 }
 
 impl<'a> Results<'a> {
@@ -54,11 +56,17 @@ impl<'a> Results<'a> {
             split,
             entries: split.entries(context),
             review: None,
+            is_for_programs: false,
         }
     }
 
     pub(crate) fn with_review(mut self, review: Review) -> Self {
         self.review = Some(review);
+        self
+    }
+
+    pub(crate) fn for_programs(mut self, is_for_programs: bool) -> Self {
+        self.is_for_programs = is_for_programs;
         self
     }
 

@@ -1,20 +1,22 @@
 //! The time from a kill of the leader until another replica leads.
 
-use telegraft_formats::results::{ElectionRow, RunLine};
+use telegraft_formats::results::ElectionRow;
 use telegraft_formats::settings::Setting;
 
 use super::failover;
 use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
 use crate::groups::id::in_macro;
+use crate::groups::key::Key;
 use crate::input::run::Run;
-use crate::lists::distinct;
+use crate::lists::{distinct, text_if};
 use crate::number::{Number, all_digits, count, mean, sig3};
 use crate::plots::cumulative::{self, Series};
 use crate::plots::marked_label;
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::wording::cells::{self, heading};
 use crate::report::wording::context::{Context, keep_first_directory};
+use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::phrases::{self, pluralize, replicas};
 
 const CAPTION: &str = "\
@@ -52,6 +54,8 @@ struct Elections<'c, 'a> {
     group: &'c Group<'a>,
     /// The election timeout, and the other settings that distinguish this configuration.
     label: String,
+    /// The keys of these other settings.
+    label_keys: Vec<Key>,
     rows: Vec<&'a ElectionRow>,
 }
 
@@ -158,28 +162,40 @@ fn timeout_label(group: &Group<'_>) -> String {
     }
 }
 
-/// Names the settings that distinguish a group from others with the same timeout, and the `wanted`
-/// settings of its cluster.
-fn differences<'c, 'a: 'c>(
-    group: &Group<'_>,
-    all: impl Iterator<Item = &'c Group<'a>> + Clone,
-    wanted: impl Fn(Setting) -> bool,
-    name: fn(Setting, &RunLine) -> String,
-) -> Vec<String> {
-    let same_timeout = all.filter(|other| timeout(other) == timeout(group));
+/// Returns the keys that distinguish a group from the others with the same timeout, and the
+/// settings of its cluster that differ from those of the last group, which is the reference.
+fn label_keys(group: &Group<'_>, all: &[&Group<'_>]) -> Vec<Key> {
+    let same_timeout = all.iter().filter(|other| timeout(other) == timeout(group));
     let same_timeout = same_timeout.map(|other| other.config());
-    let mut parts = Vec::new();
-    if same_timeout
-        .clone()
-        .any(|other| other.workload != group.config().workload)
-    {
-        parts.push(group.config().workload.clone());
+    let with_reference = [group.config(), all[all.len() - 1].config()];
+    let is_named = |key: &Key| match *key {
+        Key::Workload => {
+            (same_timeout.clone()).any(|other| other.workload != group.config().workload)
+        }
+        Key::Of(setting) => {
+            setting.varies(same_timeout.clone())
+                || is_cluster_setting(setting) && setting.varies(with_reference)
+        }
+    };
+    Key::all().filter(is_named).collect()
+}
+
+/// Describes what the labels of the configurations leave out.
+fn set_up(context: &Context<'_>, all: &[Elections<'_, '_>]) -> String {
+    let groups: Vec<&Group<'_>> = all.iter().map(|elections| elections.group).collect();
+    let mut shown = vec![Key::Of(Setting::ElectionTimeout)];
+    // A row without the name of a system is the subject's.
+    if Setting::System.varies(groups.iter().map(|group| group.config())) {
+        shown.push(Key::Of(Setting::System));
     }
-    let varied = Setting::ALL.into_iter().filter(|setting| {
-        setting.varies(same_timeout.clone()) || is_cluster_setting(*setting) && wanted(*setting)
-    });
-    parts.extend(varied.map(|setting| name(setting, group.config())));
-    parts
+    let scope = Scope {
+        shown_by_row: all
+            .iter()
+            .map(|elections| elections.label_keys.clone())
+            .collect(),
+        ..Scope::of_keys(shown)
+    };
+    Description::new(context, &groups, &scope).short()
 }
 
 /// Returns the configurations with elections, from the shortest timeout.
@@ -190,29 +206,24 @@ fn by_configuration<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> 
     let mut groups = context.select(|group| !rows(group).is_empty());
     groups.sort_by_key(|group| timeout(group));
     // A label identifies a row in write-ups, so these settings keep the stable spelling of macros.
-    let id = |setting: Setting, row: &RunLine| match setting {
-        Setting::Cpus | Setting::Rate => in_macro(setting, row),
-        _ => setting.phrase(row),
+    let id = |key: &Key, group: &Group<'_>| match *key {
+        Key::Workload => group.config().workload.clone(),
+        Key::Of(setting @ (Setting::Cpus | Setting::Rate)) => in_macro(setting, group.config()),
+        Key::Of(setting) => setting.phrase(group.config()),
     };
-    let label = |group: &Group<'_>| {
-        // Labels name the settings in which a group differs from the last one, which serves as the
-        // reference.
-        let with_reference = [group.config(), groups[groups.len() - 1].config()];
-        let all = groups.iter().copied();
-        let mut parts = differences(group, all, |setting| setting.varies(with_reference), id);
+    let elections = |group: &&'c Group<'a>| {
+        let mut label_keys = label_keys(group, &groups);
         if !context.is_subject(group) {
-            parts.push(group.config().system.to_string());
+            label_keys.push(Key::Of(Setting::System));
         }
-        if parts.is_empty() {
-            timeout_label(group)
-        } else {
-            format!("{} ({})", timeout_label(group), distinct(parts).join(", "))
+        let parts = distinct(label_keys.iter().map(|key| id(key, group)));
+        let details = text_if(!parts.is_empty(), format!(" ({})", parts.join(", ")));
+        Elections {
+            group,
+            label: timeout_label(group) + &details,
+            label_keys,
+            rows: rows(group),
         }
-    };
-    let elections = |group: &&'c Group<'a>| Elections {
-        group,
-        label: label(group),
-        rows: rows(group),
     };
     groups.iter().map(elections).collect()
 }
@@ -313,6 +324,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         caption: Text::parse(&[CAPTION, if has_trials { TRIALS_CAPTION } else { "" }].concat()),
         // The standard note excludes runs with an invalid load, but their elections count.
         notes: Vec::new(),
+        set_up: set_up(context, &all),
         ..context.table(TableId::Elections, "", &groups, &COLUMNS)
     };
     let time = |ms: f64| match ms {
@@ -375,9 +387,5 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         return None;
     }
     let plot = cumulative::draw(&heading, &series);
-    let groups: Vec<_> = all.iter().map(|elections| elections.group).collect();
-    Some(
-        Figure::from_marked_plot(plot, caption, &doubts)
-            .with_set_up(context.figure_set_up(&groups)),
-    )
+    Some(Figure::from_marked_plot(plot, caption, &doubts).with_set_up(set_up(context, &all)))
 }

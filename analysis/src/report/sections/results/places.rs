@@ -10,6 +10,7 @@ use telegraft_formats::workload::{Kind, Targets};
 use super::floor::{UNRELIABLE, beats_bound};
 use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
+use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::op::SEND;
@@ -19,6 +20,7 @@ use crate::number::{all_digits, sig3};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{doubts, response_ms};
 use crate::report::wording::context::Context;
+use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::english::site_name;
 use crate::report::wording::phrases;
 
@@ -348,6 +350,24 @@ pub(crate) fn warnings(context: &Context<'_>) -> Vec<Text> {
     with_other_leader.map(warning).collect()
 }
 
+/// Describes what the columns of the table leave out.
+fn set_up(context: &Context<'_>, groups: &[&Group<'_>]) -> String {
+    let shown = [
+        Setting::Replicas,
+        Setting::Clients,
+        Setting::Consistency,
+        Setting::Targets,
+        Setting::ClientSite,
+        Setting::SlowSyncTime,
+    ];
+    let scope = Scope {
+        shows_sites: true,
+        // The column of operations stands for the workloads.
+        ..Scope::of_keys(shown.map(Key::Of).into_iter().chain([Key::Workload]))
+    };
+    Description::new(context, groups, &scope).short()
+}
+
 /// Spells the sites as the suite does, because they are keys for write-ups.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     table_with(context, str::to_owned)
@@ -381,6 +401,7 @@ pub(crate) fn table_with(context: &Context<'_>, spell_site: fn(&str) -> String) 
     }
     let groups: Vec<&Group<'_>> = rows.iter().map(|row| row.group).collect();
     let mut table = context.table(TableId::Places, &caption, &groups, &columns);
+    table.set_up = set_up(context, &groups);
     if is_unreliable(&rows) {
         table.notes.push(Text::plain(UNRELIABLE));
     }

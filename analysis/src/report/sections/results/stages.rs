@@ -29,7 +29,11 @@ const COLUMNS: [Column; 7] = [
 
 /// Returns the mean times of a group's valid trials.
 pub(crate) fn means(group: &Group<'_>) -> StageMeans {
-    let label = format!("{}, {}", group.config().workload, group.system());
+    let label = format!(
+        "{}, {}",
+        group.config().workload,
+        group.system_for_readers()
+    );
     StageMeans {
         label: marked_label(&label, group.is_distorted()),
         queue_ms: mean_ms(&group.included_runs, "queue"),

@@ -12,7 +12,7 @@ use crate::groups::pairing::{difference, in_same_trials};
 use crate::input::run::{P50, P99};
 use crate::input::system::is_default;
 use crate::lists::{distinct, grouped_by_fit, listed};
-use crate::number::{Number, spread};
+use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
 use crate::report::wording::cells::{self, estimate, rounded};
 use crate::report::wording::context::{Context, kind_of_trials};
@@ -28,12 +28,6 @@ deduplication of retries (*once*), or *fresh reads* that see every acknowledged 
 /// The caveat for systems that have no trial in common.
 const NOT_INTERLEAVED: &str =
     " Trials were not interleaved, so machine drift may explain the difference.";
-
-/// From this many flushes per write, a system counts as calling fsync before it acknowledges.
-pub(crate) const MIN_DURABLE_FLUSHES: f64 = 0.9;
-/// Up to this many flushes per write, a system counts as skipping fsync. The limit is above 0,
-/// because other programs also cause flushes.
-const MAX_VOLATILE_FLUSHES: f64 = 0.5;
 
 /// Returns the configurations of other systems that ran the same load as `one`.
 pub(crate) fn other_systems<'c, 'a>(
@@ -83,15 +77,15 @@ pub(crate) fn side_by_side<'c, 'a>(
     })
 }
 
-/// Returns whether a system syncs a write before it acknowledges it. This uses the median of the
-/// trials, because other programs' flushes can distort a single count.
+/// Says whether a system syncs a write before it acknowledges it.
 pub(crate) fn durability_label(group: &Group<'_>) -> &'static str {
-    let runs = group.runs.iter();
-    match spread(runs.filter_map(|run| run.config().flushes_per_write)) {
-        Some(counts) if counts.median >= MIN_DURABLE_FLUSHES => "yes",
-        Some(counts) if counts.median <= MAX_VOLATILE_FLUSHES => "no",
-        None if group.config().hosts.is_some() => "not checked",
-        _ => "unknown",
+    let mut runs = group.runs.iter();
+    let has_count = runs.any(|run| run.config().flushes_per_write.is_some());
+    match group.fsyncs_before_response() {
+        Some(true) => "yes",
+        Some(false) => "no",
+        None if !has_count && group.config().hosts.is_some() => "not checked",
+        None => "unknown",
     }
 }
 

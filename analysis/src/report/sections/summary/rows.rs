@@ -180,6 +180,10 @@ pub(crate) struct RowSetting {
     #[serde(rename = "name", serialize_with = "key")]
     pub(crate) setting: Setting,
     /// `None` if the row's system has no such setting.
+    #[serde(rename = "value")]
+    stored_value: Option<SettingValue>,
+    /// The same, as readers see it.
+    #[serde(skip)]
     pub(crate) value: Option<SettingValue>,
     /// The name and the value: `8 clients`.
     #[serde(skip)]
@@ -272,9 +276,13 @@ fn is_repeated_in_other_directory(group: &Group<'_>, all: &[&Group<'_>]) -> bool
 }
 
 fn row_setting(context: &Context<'_>, group: &Group<'_>, setting: Setting) -> RowSetting {
+    let stored_value = setting.of(group.config());
+    let label = group.config().label_of(setting);
+    let label = label.map(|label| SettingValue::Word(label.to_owned()));
     RowSetting {
         setting,
-        value: setting.of(group.config()),
+        value: label.or_else(|| stored_value.clone()),
+        stored_value,
         phrase: setting.phrase(group.config()),
         id: id::in_macro(setting, group.config()),
         is_named: context.settings_to_name(group).contains(&setting),
@@ -389,7 +397,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
             row.directory.as_ref().map_or(Cell::Unknown, Cell::text),
         ];
         for setting in &row.settings {
-            let value = setting.value.as_ref();
+            let value = setting.stored_value.as_ref();
             cells.push(value.map_or(Cell::Unknown, |value| Cell::text(value.to_string())));
         }
         cells.extend([

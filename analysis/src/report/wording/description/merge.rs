@@ -1,31 +1,33 @@
 //! Merges the statements on one property of several configurations.
 //!
-//! A phrase that all share is said once, and so is a default. Any other phrase gets the names of
-//! its configurations. If the output has no names for them, the item lists the values.
+//! ⚠ A phrase stands alone only if it holds for all configurations, or is a default. Any other
+//! phrase names its configurations. If the output has no names for them, the item counts them, and
+//! lists the values if there are several.
 
 use std::collections::HashSet;
 
 use telegraft_formats::settings::Setting;
 
+use super::names::{Namer, NamingKey, SUBJECT};
 use super::statement::{Prominence, Property, Statement};
-use super::{Content, Item, Scope, sites};
+use super::{Content, Extent, Item, Scope, sites, title};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::lists::{distinct, grouped_by, listed};
-use crate::report::wording::english;
+use crate::report::wording::context::Context;
 
-/// The most configurations that an exception names one by one.
+/// The most combinations of settings that an exception names, unless readers need them to know a
+/// value that is not the default.
 const MAX_NAMED: usize = 3;
-
-/// The keys that name configurations even if the output does not show them.
-const SUBJECT: [Key; 2] = [Key::Workload, Key::Of(Setting::System)];
 
 /// The statements on one property, with an entry for each of the groups.
 pub(super) struct Merger<'m> {
+    pub(super) context: &'m Context<'m>,
     pub(super) property: Property,
     pub(super) groups: &'m [&'m Group<'m>],
     pub(super) statements: &'m [Option<Statement>],
     pub(super) scope: &'m Scope,
+    pub(super) naming_keys: &'m [NamingKey],
 }
 
 impl Merger<'_> {
@@ -36,32 +38,40 @@ impl Merger<'_> {
         let Some(prominence) = prominence.filter(|lowest| *lowest != Prominence::Assumed) else {
             return Vec::new();
         };
-        let item = |content| Item {
+        let item = |(extent, content)| Item {
             property: self.property,
             prominence,
+            extent,
             content,
         };
+        let truths = self.truths();
+        let is_uniform = truths.iter().flatten().collect::<HashSet<_>>().len() == 1;
+        let mut namer = Namer::new(self.property, self.naming_keys, &truths);
         let by_phrase = grouped_by(unshown.iter().copied(), |&(_, said)| &said.phrase);
-        let default_count = by_phrase.iter().filter(|same| same[0].1.is_default).count();
+        let rule_count = by_phrase
+            .iter()
+            .filter(|same| same[0].1.can_be_rule)
+            .count();
         let mut items = Vec::new();
         for same_phrase in &by_phrase {
             if (same_phrase.iter()).all(|(_, said)| said.prominence == Prominence::Assumed) {
                 continue;
             }
             let (_, first) = same_phrase[0];
-            let phrase = first.phrase.clone();
             let members: Vec<usize> = same_phrase.iter().map(|(at, _)| *at).collect();
-            let others = self.contradicting(&phrase);
-            let is_rule = first.is_default && default_count == 1 && !self.is_subject();
-            items.push(item(if others.is_empty() || is_rule {
-                Content::General(phrase + self.qualifier(first))
-            } else if let Some(names) = self.names(&members, &others) {
-                Content::Exception { names, phrase }
-            } else if let [_] = by_phrase[..] {
-                let names = format!("{} of {} configurations", members.len(), self.groups.len());
-                Content::Exception { names, phrase }
+            let is_rule = first.can_be_rule && rule_count == 1 && !self.is_subject();
+            items.push(item(if is_uniform || is_rule {
+                let phrase = first.phrase.clone() + self.qualifier(first);
+                (Extent::General, Content::Phrase(phrase))
+            } else if let Some(exception) = self.exception(&mut namer, &members, first) {
+                exception
+            } else if by_phrase.len() == 1 {
+                (
+                    self.extent_of_unshown(&truths),
+                    Content::Phrase(first.phrase.clone()),
+                )
             } else {
-                return vec![item(self.alternatives())];
+                return vec![item((self.extent_of_unshown(&truths), self.alternatives()))];
             }));
         }
         items
@@ -75,18 +85,19 @@ impl Merger<'_> {
             .collect()
     }
 
-    /// Returns the indexes of the groups of which readers would believe a phrase by mistake.
-    fn contradicting(&self, phrase: &str) -> Vec<usize> {
+    /// Returns the phrase that is true of each group. It is empty if every phrase would be false,
+    /// and `None` if readers apply no phrase to the group.
+    fn truths(&self) -> Vec<Option<&str>> {
         // Nobody applies clients to an open loop, or a read mode to a workload without reads.
         let needs_no_limit = matches!(
             self.setting(),
             Some(Setting::Clients | Setting::Consistency)
         );
-        let contradicts = |at: &usize| match &self.statements[*at] {
-            Some(statement) => !statement.is_shown && statement.phrase != phrase,
-            None => !needs_no_limit,
-        };
-        (0..self.groups.len()).filter(contradicts).collect()
+        let truths = self.statements.iter().map(|statement| match statement {
+            Some(statement) => Some(statement.phrase.as_str()),
+            None => (!needs_no_limit).then_some(""),
+        });
+        truths.collect()
     }
 
     fn setting(&self) -> Option<Setting> {
@@ -120,125 +131,86 @@ impl Merger<'_> {
         }
     }
 
-    /// Names the `members` so that no name fits one of the `others`: `chat`, `5 replicas`.
-    fn names(&self, members: &[usize], others: &[usize]) -> Option<String> {
+    /// Gives the `members`' statement with their names, if the output has few enough of them.
+    fn exception(
+        &self,
+        namer: &mut Namer<'_>,
+        members: &[usize],
+        statement: &Statement,
+    ) -> Option<(Extent, Content)> {
         if self.is_subject() {
             return None;
         }
-        let mut keys = Key::varying(self.groups);
-        keys.retain(|key| self.can_name(*key));
-        for key in &keys {
-            if let Some(names) = self.names_by(&[*key], members, others) {
-                return Some(listed(names, "and"));
-            }
+        let names = namer.names(members)?;
+        let row = self.groups[members[0]].config();
+        let is_needed = self.setting().is_some_and(|setting| {
+            setting == Setting::Replicas || setting.differs_from_default(row)
+        });
+        if names.keys.len() > 1 && names.len() > MAX_NAMED && !is_needed {
+            return None;
         }
-        // Drop each key that is not needed, the last one first.
-        let mut names = self.names_by(&keys, members, others)?;
-        for at in (0..keys.len()).rev() {
-            let fewer = [&keys[..at], &keys[at + 1..]].concat();
-            if let Some(shorter) = self.names_by(&fewer, members, others) {
-                keys = fewer;
-                names = shorter;
-            }
-        }
-        (names.len() <= MAX_NAMED).then(|| listed(names, "and"))
-    }
-
-    /// Whether readers can find a configuration by a key.
-    fn can_name(&self, key: Key) -> bool {
-        // A setting's own value is a name only if the phrase explains it, as it does a hash.
-        let is_explained = matches!(
-            key.setting(),
-            Some(Setting::RoundTrips | Setting::Fault | Setting::SlowReplica)
-        );
-        let is_shown = self.scope.shows_differences || self.scope.shown.contains(&key);
-        SUBJECT.contains(&key)
-            || (is_shown && (is_explained || Property::Key(key) != self.property))
-    }
-
-    /// Returns the members' names by these keys; `None` if one of the `others` has such a name.
-    fn names_by(&self, keys: &[Key], members: &[usize], others: &[usize]) -> Option<Vec<String>> {
-        let mut names = Vec::new();
-        // A name has only the keys that its configuration has: an open loop may lack the clients.
-        let own_keys = |at: &&usize| -> Vec<bool> {
-            let values = keys.iter().map(|key| key.value(self.groups[**at]));
-            values.map(|value| value.is_some()).collect()
+        let follows_replicas = names.keys.contains(&Key::Of(Setting::Replicas));
+        let phrase = match self.setting() {
+            Some(Setting::Placement) if follows_replicas => sites::placed_in(row),
+            _ => None,
         };
-        for same_keys in grouped_by(members, own_keys) {
-            let mut keys = keys.to_vec();
-            keys.retain(|key| key.value(self.groups[*same_keys[0]]).is_some());
-            let name_at = |at: &usize| name(&keys, self.groups[*at]);
-            let other_names: HashSet<String> = others.iter().map(name_at).collect();
-            for name in same_keys.into_iter().map(name_at) {
-                if name.is_empty() || other_names.contains(&name) {
-                    return None;
-                }
-                names.push(name);
-            }
+        Some((
+            Extent::Named(names.text(self.groups, self.scope)),
+            Content::Phrase(phrase.unwrap_or_else(|| statement.phrase.clone())),
+        ))
+    }
+
+    /// Says for which groups one of the unshown phrases holds, if no key names them.
+    fn extent_of_unshown(&self, truths: &[Option<&str>]) -> Extent {
+        let unshown = self.unshown();
+        let phrases: HashSet<&str> = unshown.iter().map(|(_, said)| &*said.phrase).collect();
+        let applicable = (0..truths.len()).filter(|at| truths[*at].is_some());
+        let (members, others): (Vec<usize>, Vec<usize>) =
+            applicable.partition(|at| truths[*at].is_some_and(|phrase| phrases.contains(phrase)));
+        if others.is_empty() {
+            return Extent::General;
         }
-        Some(distinct(names))
+        let directories = self.directories(&members);
+        let other_directories = self.directories(&others);
+        if directories.len() <= MAX_NAMED
+            && directories
+                .iter()
+                .all(|name| !other_directories.contains(name))
+        {
+            return Extent::Named(listed(directories, "and"));
+        }
+        Extent::Counted {
+            members,
+            total: self.groups.len(),
+        }
+    }
+
+    fn directories(&self, indexes: &[usize]) -> Vec<&str> {
+        let runs = indexes.iter().flat_map(|at| &self.groups[*at].runs);
+        distinct(runs.map(|run| self.context.data.source_of(run)))
     }
 
     /// Lists the property's values, without saying which configuration has which.
     fn alternatives(&self) -> Content {
-        let statements = self.unshown();
-        let mut groups: Vec<&Group<'_>> =
-            statements.iter().map(|(at, _)| self.groups[*at]).collect();
+        let mut statements = self.unshown();
         if let Property::Key(key) = self.property
-            && groups.iter().all(|group| has_telling_value(key, group))
+            && statements.iter().all(|(_, said)| said.value.is_some())
         {
-            groups.sort_by(|one, other| key.order(one, other));
-            let values = groups.iter().map(|group| match key {
-                Key::Workload => key.phrase(group),
-                Key::Of(setting) => setting.amount(group.config()),
-            });
+            // Without a slow disk, no replica is slow.
+            let has_slow_disk =
+                |(at, _): &(usize, _)| sites::has_slow_disk(self.groups[*at].config());
+            if key == Key::Of(Setting::SlowReplica) && statements.iter().any(has_slow_disk) {
+                statements.retain(has_slow_disk);
+            }
+            statements
+                .sort_by(|(one, _), (other, _)| key.order(self.groups[*one], self.groups[*other]));
+            let values = statements.iter().filter_map(|(_, said)| said.value.clone());
             return Content::Values {
                 title: key.setting().map_or("workload", title),
                 values: distinct(values),
             };
         }
         let phrases = distinct(statements.iter().map(|(_, said)| said.phrase.as_str()));
-        Content::General(phrases.join(", or "))
-    }
-}
-
-/// For example `chat with 5 replicas`.
-fn name(keys: &[Key], group: &Group<'_>) -> String {
-    let mut phrases = Vec::new();
-    for key in keys.iter().filter(|key| key.value(group).is_some()) {
-        phrases.push(match key {
-            // These are the words in the output's cells.
-            Key::Workload | Key::Of(Setting::RoundTrips | Setting::Placement) => key.phrase(group),
-            Key::Of(setting) => english::setting(*setting, group.config()),
-        });
-    }
-    match &phrases[..] {
-        [] => String::new(),
-        [only] => only.clone(),
-        [first, others @ ..] => format!("{first} with {}", others.join(", ")),
-    }
-}
-
-/// Whether a group's value of a key can stand for its phrase.
-fn has_telling_value(key: Key, group: &Group<'_>) -> bool {
-    match key {
-        Key::Workload => true,
-        Key::Of(setting) if sites::has_phrase(setting) => {
-            sites::cell_says_all(setting, group.config())
-        }
-        Key::Of(setting) => setting.of(group.config()).is_some(),
-    }
-}
-
-/// Names a setting before a list of its values.
-fn title(setting: Setting) -> &'static str {
-    match setting {
-        Setting::Rate => "offered rate in ops/s",
-        Setting::Rtt => "added RTT",
-        Setting::ClientRtt => "added client RTT",
-        Setting::SyncTime => "minimum fsync latency",
-        Setting::Tls => "use of TLS",
-        Setting::Ids => "use of message IDs",
-        _ => setting.names().title,
+        Content::Phrase(phrases.join(", or "))
     }
 }

@@ -5,17 +5,26 @@
 //! | `statement.rs` | what there is to say about one configuration, and how prominently |
 //! | `sites.rs` | the words for simulated sites and for a slow replica |
 //! | `merge.rs` | how the statements on several configurations become one list |
+//! | `names.rs` | the names of the configurations for which a phrase holds |
+//! | `shorten.rs` | which phrases a small plot keeps |
 //!
 //! An output passes its configurations and its [`Scope`], and prints a part of the list. It decides
 //! nothing else, so a new setting needs no code in any output.
 
 mod merge;
+mod names;
+mod shorten;
 pub(super) mod sites;
 mod statement;
 
+use std::fmt;
+
 use merge::Merger;
+use names::NamingKey;
+pub(crate) use names::title;
 pub(crate) use statement::notable_settings;
 use statement::{Prominence, Property};
+use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
 use super::context::Context;
@@ -33,14 +42,28 @@ const SEPARATOR: &str = "; ";
 pub(crate) struct Scope {
     /// The keys that have a column, an axis or a legend.
     pub(crate) shown: Vec<Key>,
+    /// Further keys that the label of each configuration has, in the order of the configurations.
+    /// May be empty.
+    pub(crate) shown_by_row: Vec<Vec<Key>>,
     /// The keys by which the configurations were selected. Readers cannot assume their defaults.
     pub(crate) selected: Vec<Key>,
     /// Whether the output names the workloads, and whatever differs within a workload.
     pub(crate) shows_differences: bool,
     /// Whether the output has each configuration's label, such as `telegraft ×3, cpus 0.1`.
     pub(crate) shows_labels: bool,
+    /// Whether the output has the site of each replica and of the leader, and the slow replica.
+    pub(crate) shows_sites: bool,
     /// Whether the values cover only one of several operations.
     pub(crate) covers_one_operation: bool,
+    pub(crate) own_names: Vec<OwnName>,
+}
+
+/// A user's name for one value of a key.
+#[derive(Clone, Debug)]
+pub(crate) struct OwnName {
+    pub(crate) key: Key,
+    pub(crate) value: SettingValue,
+    pub(crate) name: String,
 }
 
 impl Scope {
@@ -54,10 +77,7 @@ impl Scope {
 
     /// The scope of a table with a row for each run. Only the workload is sure to be in its name.
     pub(crate) fn of_runs() -> Self {
-        Scope {
-            shown: vec![Key::Workload],
-            ..Scope::default()
-        }
+        Scope::of_keys([Key::Workload])
     }
 
     /// The scope of a report's plot whose lines or bars have the configurations' labels.
@@ -68,7 +88,16 @@ impl Scope {
         }
     }
 
-    /// The scope of a report's table with these columns.
+    /// The scope of a table that shows only these keys.
+    pub(crate) fn of_keys(shown: impl IntoIterator<Item = Key>) -> Self {
+        Scope {
+            shown: shown.into_iter().collect(),
+            ..Scope::default()
+        }
+    }
+
+    /// The scope of a report's table with these columns. ⚠ The names of its rows must have the
+    /// workload, and whatever differs within it. Any other table needs its own scope.
     pub(crate) fn of_columns(columns: &[Column]) -> Self {
         let has_column = |key: &str| columns.iter().any(|column| column.key == key);
         let mut shown: Vec<Key> = Key::all()
@@ -83,12 +112,26 @@ impl Scope {
             ..Scope::with_differences()
         }
     }
+
+    /// Whether the output shows a key that varies, for some configurations at least.
+    fn may_show(&self, key: Key) -> bool {
+        self.shows_differences
+            || self.shown.contains(&key)
+            || self.shown_by_row.iter().any(|keys| keys.contains(&key))
+    }
+
+    fn own_name(&self, key: Key, group: &Group<'_>) -> Option<&str> {
+        let fits = |own: &&OwnName| own.key == key && key.value(group).as_ref() == Some(&own.value);
+        Some(&self.own_names.iter().find(fits)?.name)
+    }
 }
 
 /// What was run, in some configurations.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Description {
     items: Vec<Item>,
+    /// See [`Scope::selected`].
+    selected: Vec<Key>,
 }
 
 /// One entry of a description.
@@ -96,20 +139,40 @@ pub(crate) struct Description {
 struct Item {
     property: Property,
     prominence: Prominence,
+    extent: Extent,
     content: Content,
+}
+
+/// The configurations for which an item holds.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+enum Extent {
+    /// All of them, unless an exception says otherwise.
+    General,
+    Named(String),
+    /// Those with these indexes, for which the output has no names.
+    Counted {
+        members: Vec<usize>,
+        total: usize,
+    },
 }
 
 #[derive(Clone, Debug)]
 enum Content {
-    /// A phrase that holds unless an exception says otherwise.
-    General(String),
-    /// A phrase that holds for the named configurations.
-    Exception { names: String, phrase: String },
+    Phrase(String),
     /// The values of a setting, if the output does not say which configuration has which.
     Values {
         title: &'static str,
         values: Vec<String>,
     },
+}
+
+impl fmt::Display for Content {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Content::Phrase(phrase) => f.write_str(phrase),
+            Content::Values { title, values } => write!(f, "{title} {}", value_list(values, "or")),
+        }
+    }
 }
 
 /// A list has this many values of a setting. For more, it gives the first and the last.
@@ -118,24 +181,44 @@ const MAX_LISTED_VALUES: usize = 6;
 impl Description {
     pub(crate) fn new(context: &Context<'_>, groups: &[&Group<'_>], scope: &Scope) -> Self {
         // `null` has the load of the clusters beside it, and none of their other settings.
-        let mut clusters = groups.to_vec();
-        clusters.retain(|group| !group.is_null_system());
-        let described = if clusters.is_empty() {
-            groups
-        } else {
-            &clusters
+        let has_clusters = groups.iter().any(|group| !group.is_null_system());
+        let mut described = Vec::new();
+        let mut shown_by_row = Vec::new();
+        for (at, group) in groups.iter().enumerate() {
+            if !has_clusters || !group.is_null_system() {
+                described.push(*group);
+                shown_by_row.extend(scope.shown_by_row.get(at).cloned());
+            }
+        }
+        let scope = &Scope {
+            shown_by_row,
+            ..scope.clone()
         };
+        let naming_keys = NamingKey::all(&described, scope);
         let mut items = Vec::new();
-        for (property, statements) in statement::all(context, described, scope) {
+        for (property, statements) in statement::all(context, &described, scope) {
             let merger = Merger {
+                context,
                 property,
-                groups: described,
+                groups: &described,
                 statements: &statements,
                 scope,
+                naming_keys: &naming_keys,
             };
             items.extend(merger.items());
         }
-        Description { items }
+        Description {
+            items,
+            selected: scope.selected.clone(),
+        }
+    }
+
+    /// Whether [`Self::short`] gives a value of this key.
+    pub(crate) fn states(&self, key: Key) -> bool {
+        let mut items = self.items.iter();
+        items.any(|item| {
+            item.property == Property::Key(key) && item.prominence == Prominence::Notable
+        })
     }
 
     /// Whether there is nothing to say, as for a user's own table.
@@ -168,22 +251,6 @@ impl Description {
         self.list(|_| true)
     }
 
-    /// Returns the planned faults and the polls that a share of reads excludes. A small plot keeps
-    /// them longest.
-    pub(crate) fn faults_and_polls(&self) -> String {
-        let wanted = [Property::of(Setting::Fault), Property::Polls];
-        self.list(|item| wanted.contains(&item.property))
-    }
-
-    /// Returns the replays and, for a plot of throughput, the offered rates. Without them, equal
-    /// throughputs read as equal capacities.
-    pub(crate) fn offered_load(&self, has_throughput: bool) -> String {
-        self.list(|item| {
-            item.property == Property::Replay
-                || (has_throughput && item.property == Property::of(Setting::Rate))
-        })
-    }
-
     /// Removes the settings that have several values, and returns them as the object of a sentence:
     /// `the number of replicas (1, 3 and 5)`.
     pub(crate) fn take_varied(&mut self) -> String {
@@ -200,24 +267,24 @@ impl Description {
 
     /// Lists the wanted items, with the exceptions in parentheses at the end.
     fn list(&self, is_wanted: impl Fn(&Item) -> bool) -> String {
+        let wanted = self.items.iter().filter(|item| is_wanted(item));
         let mut general = Vec::new();
         let mut exceptions = Vec::new();
-        for item in self.items.iter().filter(|item| is_wanted(item)) {
-            match &item.content {
-                Content::General(phrase) => general.push(phrase.clone()),
-                Content::Exception { names, phrase } => exceptions.push((names, phrase.as_str())),
-                Content::Values { title, values } => {
-                    general.push(format!("{title} {}", value_list(values, "or")));
+        for same_extent in grouped_by(wanted, |&item| &item.extent) {
+            let phrases = same_extent.iter().map(|item| item.content.to_string());
+            let names = match &same_extent[0].extent {
+                Extent::General => {
+                    general.extend(phrases);
+                    continue;
                 }
-            }
+                Extent::Named(names) => names.clone(),
+                Extent::Counted { members, total } => {
+                    format!("{} of {total} configurations", members.len())
+                }
+            };
+            exceptions.push(format!("{names}: {}", join_non_empty(phrases, ", ")));
         }
-        let by_names = grouped_by(exceptions, |(names, _)| *names);
-        let exceptions = by_names.iter().map(|same_names| {
-            let (names, _) = same_names[0];
-            let phrases: Vec<&str> = same_names.iter().map(|(_, phrase)| *phrase).collect();
-            format!("{names}: {}", phrases.join(", "))
-        });
-        let exceptions = join_non_empty(exceptions, SEPARATOR);
+        let exceptions = exceptions.join(SEPARATOR);
         let general = general.join(SEPARATOR);
         one_line(&if general.is_empty() || exceptions.is_empty() {
             general + &exceptions
@@ -227,7 +294,8 @@ impl Description {
     }
 }
 
-fn value_list(values: &[String], conjunction: &str) -> String {
+/// Lists the values of a setting, or gives their range if there are many.
+pub(crate) fn value_list(values: &[String], conjunction: &str) -> String {
     match values {
         [first, .., last] if values.len() > MAX_LISTED_VALUES => {
             format!("{} values from {first} to {last}", values.len())

@@ -10,7 +10,7 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::settings::sites::WORLD;
 
 use crate::groups::group::Group;
-use crate::lists::{listed, span};
+use crate::lists::{join_non_empty, listed, span};
 use crate::number::all_digits;
 use crate::report::wording::english::site_name;
 
@@ -72,10 +72,7 @@ impl Networks {
                 format!("the network “{WORLD}” with {}", range(self.pairs(row)))
             }
             Setting::RoundTrips => range(self.pairs(row)) + BETWEEN_SITES,
-            Setting::Placement => {
-                let names = sites.iter().copied().map(site_name);
-                format!("replicas in {}", listed(names, "and"))
-            }
+            Setting::Placement => format!("replicas in {}", site_list(sites)),
             Setting::LeaderSite => {
                 format!("the leader in {}", site_name(places.site(places.leader())))
             }
@@ -90,10 +87,34 @@ impl Networks {
     }
 }
 
-/// Whether [`Networks::phrase`] words a setting.
-pub(super) fn has_phrase(setting: Setting) -> bool {
-    use Setting::{LeaderSite, Placement, RoundTrips, SlowReplica};
-    matches!(setting, RoundTrips | Placement | LeaderSite | SlowReplica)
+/// Returns what stands for [`Networks::phrase`] in a list of the setting's values.
+pub(super) fn value(setting: Setting, places: &Places) -> Option<String> {
+    match setting {
+        Setting::Placement => {
+            let names = places.sites()?.iter().copied().map(site_name);
+            Some(join_non_empty(names, "–"))
+        }
+        Setting::LeaderSite => Some(site_name(places.site(places.leader()))),
+        Setting::SlowReplica => match places.slow_disk()? {
+            (slow, _) if slow == places.leader() => Some(format!("{slow} as leader")),
+            (slow, _) => Some(format!("{slow} as follower")),
+        },
+        _ => None,
+    }
+}
+
+/// Gives the placement after a name such as `3 replicas`, which has the noun already.
+pub(super) fn placed_in(row: &RunLine) -> Option<String> {
+    Some(format!("placed in {}", site_list(row.places()?.sites()?)))
+}
+
+fn site_list(sites: &[&str]) -> String {
+    listed(sites.iter().copied().map(site_name), "and")
+}
+
+pub(super) fn has_slow_disk(row: &RunLine) -> bool {
+    row.places()
+        .is_some_and(|places| places.slow_disk().is_some())
 }
 
 /// Whether a cell or a legend with the setting's value says all that its phrase does.

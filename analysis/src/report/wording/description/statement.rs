@@ -10,12 +10,12 @@ use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::settings::Aspect;
 use crate::input::fault_schedule::behind_checksum;
-use crate::input::system::{has_proxies, has_system_file, is_default};
+use crate::input::system::{self, delay_mechanism, has_proxies, has_system_file};
 use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::number::all_digits;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{pluralize, share_of_sends};
-use crate::report::wording::{english, load};
+use crate::report::wording::{english, load, site};
 
 /// Something that a description may state.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -23,6 +23,8 @@ pub(super) enum Property {
     Key(Key),
     Replay,
     ThinkTime,
+    /// The machines of `--hosts`.
+    Hosts,
     /// The polls that a share of reads excludes.
     Polls,
     Connections,
@@ -48,6 +50,7 @@ impl Property {
             }
         }
         all.extend([
+            Property::Hosts,
             Property::Polls,
             Property::Connections,
             Property::WarmUp,
@@ -76,9 +79,13 @@ pub(super) enum Prominence {
 #[derive(Clone, Debug)]
 pub(super) struct Statement {
     pub(super) phrase: String,
+    /// What stands for the phrase in a list of the setting's values; `None` if a value would say too
+    /// little.
+    pub(super) value: Option<String>,
     pub(super) prominence: Prominence,
-    /// A default needs no names of configurations: it holds wherever nothing else is said.
-    pub(super) is_default: bool,
+    /// Whether the phrase may stand without names of configurations, and hold wherever nothing else
+    /// is said. A default may.
+    pub(super) can_be_rule: bool,
     /// Whether the output says the same by itself.
     pub(super) is_shown: bool,
 }
@@ -87,8 +94,9 @@ impl Statement {
     fn new(phrase: String, prominence: Prominence) -> Self {
         Statement {
             phrase,
+            value: None,
             prominence,
-            is_default: false,
+            can_be_rule: false,
             is_shown: false,
         }
     }
@@ -100,7 +108,7 @@ impl Statement {
     /// A detail needs no names of configurations, unless it has several values.
     fn detail(phrase: impl Into<String>) -> Self {
         Statement {
-            is_default: true,
+            can_be_rule: true,
             ..Statement::new(phrase.into(), Prominence::Detail)
         }
     }
@@ -141,6 +149,9 @@ pub(super) fn all(
 /// Returns for each group the keys whose values the output shows.
 fn shown_keys(context: &Context<'_>, groups: &[&Group<'_>], scope: &Scope) -> Vec<Vec<Key>> {
     let mut shown = vec![scope.shown.clone(); groups.len()];
+    for (keys, in_row) in std::iter::zip(&mut shown, &scope.shown_by_row) {
+        keys.extend(in_row);
+    }
     if scope.shows_differences {
         let indexes = 0..groups.len();
         let workloads = grouped_by(indexes, |at| &groups[*at].config().workload);
@@ -213,11 +224,19 @@ impl Configuration<'_> {
         let Configuration { context, group, .. } = *self;
         let row = group.config();
         match property {
-            Property::Key(Key::Workload) => Some(Statement {
-                is_shown: self.shown.contains(&Key::Workload),
-                ..Statement::notable(format!("{} workload", row.workload))
-            }),
-            Property::Key(Key::Of(setting)) => self.on_setting(setting),
+            Property::Key(Key::Workload) => {
+                let name = self.scope.own_name(Key::Workload, group);
+                let name = name.unwrap_or(&row.workload);
+                Some(Statement {
+                    value: Some(name.to_owned()),
+                    is_shown: self.shown.contains(&Key::Workload),
+                    ..Statement::notable(format!("{name} workload"))
+                })
+            }
+            Property::Key(Key::Of(setting)) => {
+                Some(self.with_own_name(setting, self.on_setting(setting)?))
+            }
+            Property::Hosts => site::testbed(context.data, group.runs[0]).map(Statement::notable),
             Property::Replay => load::replay(context, group).map(Statement::notable),
             Property::ThinkTime => load::think_time(context, group).map(Statement::notable),
             Property::Polls => load::polls_beside_reads(context, group).map(Statement::notable),
@@ -228,12 +247,30 @@ impl Configuration<'_> {
             }
             Property::WarmUp => (!group.is_stress()).then(|| Statement::detail(self.warm_up)),
             Property::SitePairs => self.networks.unlisted_pairs(row).map(Statement::detail),
-            Property::DelayProxies => {
-                has_proxies(row).then(|| Statement::detail("delays injected by proxies"))
+            Property::DelayProxies if has_proxies(row) => {
+                Some(Statement::detail("delays injected by proxies"))
             }
+            // This keeps the phrase on proxies from standing for all delays.
+            Property::DelayProxies => delay_mechanism(row).map(|_| Statement {
+                prominence: Prominence::Assumed,
+                ..Statement::detail("delays injected by the replicas")
+            }),
             Property::PartitionProxies => self.plans_partition().then(|| {
                 Statement::detail("proxies between replicas throughout each run with a partition")
             }),
+        }
+    }
+
+    /// Puts a user's name in place of a phrase. A phrase that explains a cell stays.
+    fn with_own_name(&self, setting: Setting, statement: Statement) -> Statement {
+        let key = Key::Of(setting);
+        match self.scope.own_name(key, self.group) {
+            Some(name) if !self.shown.contains(&key) => Statement {
+                phrase: name.to_owned(),
+                value: Some(name.to_owned()),
+                ..statement
+            },
+            _ => statement,
         }
     }
 
@@ -243,20 +280,30 @@ impl Configuration<'_> {
         if let Some(places) = &self.places
             && let Some(phrase) = self.networks.phrase(setting, row, places)
         {
+            let is_among_sites = self.scope.shows_sites && setting != Setting::RoundTrips;
             return Some(Statement {
-                is_shown: is_shown && sites::cell_says_all(setting, row),
+                value: sites::value(setting, places),
+                is_shown: is_among_sites || (is_shown && sites::cell_says_all(setting, row)),
                 // This phrase says nothing about runs without a slow replica.
-                is_default: setting == Setting::SlowReplica && !self.notable.contains(&setting),
+                can_be_rule: setting == Setting::SlowReplica && !self.notable.contains(&setting),
                 ..Statement::notable(phrase)
             });
         }
         if setting == Setting::Fault
             && let Some(schedule) = self.long_fault_schedule()
         {
-            return Some(Statement::notable(format!("the faults “{schedule}”")));
+            return Some(Statement {
+                value: Some(english::amount(setting, row)),
+                ..Statement::notable(format!("the faults “{schedule}”"))
+            });
         }
         match setting {
             Setting::Rate => return self.on_rate(is_shown),
+            Setting::Durability if self.lacks_expected_fsync() => {
+                return Some(Statement::notable(
+                    "no fsync before the response".to_owned(),
+                ));
+            }
             Setting::SlowReplica if !self.notable.contains(&setting) => return None,
             // No setting shows that a system offers only local reads.
             Setting::Consistency if row.has_only_local_reads() => {
@@ -267,7 +314,7 @@ impl Configuration<'_> {
             _ => {}
         }
         let is_default = match setting {
-            Setting::System => is_default(row),
+            Setting::System => system::is_default(row),
             Setting::Replicas => false,
             Setting::Clients if self.group.is_open() => false,
             Setting::Variant => !self.notable.contains(&setting),
@@ -284,9 +331,23 @@ impl Configuration<'_> {
                 usual_prominence
             },
             phrase,
-            is_default,
+            value: Some(match setting {
+                Setting::ClientSite if !is_default => english::site_name(&setting.amount(row)),
+                _ => english::amount(setting, row),
+            }),
+            can_be_rule: is_default,
             is_shown,
         })
+    }
+
+    /// Whether the disk's flushes show that no fsync precedes a response, although no setting says
+    /// so.
+    fn lacks_expected_fsync(&self) -> bool {
+        let storage = self.group.config().durability.known();
+        matches!(
+            storage,
+            Some(LogStorage::Fsync | LogStorage::Unknown) | None
+        ) && self.group.fsyncs_before_response() == Some(false)
     }
 
     /// Returns the words for a setting's value, and their prominence if the value is not notable.
@@ -326,7 +387,7 @@ impl Configuration<'_> {
         if is_shown {
             // Beside closed loops, readers would mistake the throughput for the maximum.
             return Some(Statement {
-                is_default: true,
+                can_be_rule: true,
                 is_shown: self.scope.shows_differences || !self.is_beside_closed_loop,
                 ..Statement::new(
                     "open loop where a rate is given".to_owned(),
@@ -337,9 +398,10 @@ impl Configuration<'_> {
         // The throughput of one operation is below the offered rate even without an overload.
         let is_part = self.scope.covers_one_operation && self.group.operations().len() > 1;
         let together = text_if(is_part, " for all operations together");
-        Some(Statement::notable(format!(
-            "open loop, {rate} offered{together}"
-        )))
+        Some(Statement {
+            value: Some(Setting::Rate.amount(self.group.config())),
+            ..Statement::notable(format!("open loop, {rate} offered{together}"))
+        })
     }
 
     fn long_fault_schedule(&self) -> Option<String> {

@@ -33,6 +33,8 @@ pub struct RunLine {
     pub(in crate::results) added: Added,
     /// The values of the settings that have no column.
     pub(in crate::results) derived: BTreeMap<Setting, String>,
+    /// What readers see in place of the value of [`Setting::Fault`], if that differs.
+    fault_label: Option<String>,
     /// The measured values that the row has no fields for.
     pub measures: Measures,
 }
@@ -48,6 +50,7 @@ impl RunLine {
             row,
             added,
             derived: BTreeMap::new(),
+            fault_label: None,
             measures: Measures::default(),
         }
     }
@@ -62,6 +65,22 @@ impl RunLine {
     pub fn set_derived(&mut self, setting: Setting, value: String) {
         assert!(setting.is_derived(), "{setting:?} has a column");
         self.derived.insert(setting, value);
+    }
+
+    /// Sets the words that readers see in place of the value of [`Setting::Fault`].
+    #[doc(hidden)]
+    pub fn set_fault_label(&mut self, label: String) {
+        self.fault_label = Some(label);
+    }
+
+    /// Returns the words that readers see in place of a setting's value, if they differ from it.
+    /// The value itself is a key in users' documents, and cannot be reworded.
+    #[doc(hidden)]
+    pub fn label_of(&self, setting: Setting) -> Option<&str> {
+        match setting {
+            Setting::Fault => self.fault_label.as_deref(),
+            _ => None,
+        }
     }
 
     /// Returns the columns of the added settings with their texts; none for an empty cell.

@@ -1,0 +1,88 @@
+//! Decides which phrases of a description stay if a plot has no room for all, or if the user
+//! replaces the description.
+
+use std::cmp::Reverse;
+
+use telegraft_formats::settings::Setting;
+
+use super::statement::{Prominence, Property};
+use super::{Description, Item};
+use crate::lists::distinct;
+
+impl Property {
+    /// Returns the property that stands for all those with which this one stays or goes. ⚠ A phrase
+    /// on one of them can be the exception to a rule on another, as `chat: open loop` is to
+    /// `64 clients`.
+    fn family(self) -> Property {
+        let setting = match self {
+            Property::Replay | Property::ThinkTime => Some(Setting::Rate),
+            Property::Key(key) => key.setting(),
+            _ => None,
+        };
+        match setting {
+            Some(Setting::Clients | Setting::Rate) => Property::of(Setting::Rate),
+            Some(Setting::Rtt | Setting::RoundTrips) => Property::of(Setting::Rtt),
+            Some(Setting::SyncTime | Setting::SlowSyncTime | Setting::SlowReplica) => {
+                Property::of(Setting::SyncTime)
+            }
+            _ => self,
+        }
+    }
+}
+
+impl Item {
+    /// Whether the item has the planned faults, a missing fsync, or the polls that a share of reads
+    /// excludes. Readers would misjudge every value without them.
+    fn is_essential(&self) -> bool {
+        let essential = [
+            Property::of(Setting::Fault),
+            Property::of(Setting::Durability),
+            Property::Polls,
+        ];
+        self.prominence == Prominence::Notable && essential.contains(&self.property)
+    }
+
+    fn is_offered_load(&self, has_throughput: bool) -> bool {
+        self.property == Property::Replay
+            || (has_throughput && self.property == Property::of(Setting::Rate))
+    }
+}
+
+impl Description {
+    /// Returns the phrases that a small plot keeps longest.
+    pub(crate) fn essentials(&self) -> String {
+        self.list(Item::is_essential)
+    }
+
+    /// Returns the replays and, for an output of throughput, the offered rates. Without them, equal
+    /// throughputs read as equal capacities.
+    pub(crate) fn offered_load(&self, has_throughput: bool) -> String {
+        self.list(|item| item.is_offered_load(has_throughput))
+    }
+
+    /// Returns [`Self::short`], and then lists with fewer and fewer phrases. The longest phrases go
+    /// first. The essentials, the offered load and the selected settings stay.
+    pub(crate) fn shortened(&self, has_throughput: bool) -> Vec<String> {
+        let is_notable = |item: &Item| item.prominence == Prominence::Notable;
+        let must_stay = |item: &Item| {
+            let is_selected =
+                matches!(item.property, Property::Key(key) if self.selected.contains(&key));
+            is_selected || item.is_essential() || item.is_offered_load(has_throughput)
+        };
+        let notable = || self.items.iter().filter(|item| is_notable(item));
+        let mut families = distinct(notable().map(|item| item.property.family()));
+        families.retain(|family| {
+            !notable().any(|item| item.property.family() == *family && must_stay(item))
+        });
+        families.sort_by_cached_key(|family| {
+            let text = self.list(|item| is_notable(item) && item.property.family() == *family);
+            Reverse(text.len())
+        });
+        let without_first = |count: usize| {
+            self.list(|item| {
+                is_notable(item) && !families[..count].contains(&item.property.family())
+            })
+        };
+        (0..=families.len()).map(without_first).collect()
+    }
+}
