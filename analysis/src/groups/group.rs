@@ -189,10 +189,14 @@ impl<'a> Group<'a> {
 
     /// Like [`Group::system`], for a note or a legend, which no program reads.
     pub(crate) fn system_for_readers(&self) -> String {
-        let row = self.config();
-        match row.label_of(Setting::Fault) {
-            Some(label) => self.system().replace(&Setting::Fault.amount(row), label),
-            None => self.system(),
+        self.with_counted_faults(self.system())
+    }
+
+    /// Gives a name of this group the words that readers see for its faults.
+    pub(crate) fn with_counted_faults(&self, name: String) -> String {
+        match self.config().label_of(Setting::Fault) {
+            Some(label) => name.replace(&Setting::Fault.amount(self.config()), label),
+            None => name,
         }
     }
 

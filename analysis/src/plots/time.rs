@@ -17,6 +17,9 @@ const MAX_MARKS: usize = 60;
 const ROW_HEIGHT: f64 = LINE_HEIGHT;
 const MAX_ROWS: usize = 4;
 
+/// Short labels may take more rows, because an event without a label tells readers nothing.
+const MAX_ROWS_OF_SHORT_LABELS: usize = 6;
+
 /// Returns how many seconds one point represents.
 fn bucket_width_s(duration_s: f64) -> f64 {
     let round_sizes_s = [
@@ -185,9 +188,10 @@ impl LabelRows {
     fn new<'t>(
         texts: impl Iterator<Item = (f64, &'t str)>,
         plot_width: f64,
+        max_rows: usize,
         may_wrap: bool,
     ) -> Self {
-        let mut row_ends = [f64::NEG_INFINITY; MAX_ROWS];
+        let mut row_ends = vec![f64::NEG_INFINITY; max_rows];
         let mut labels = Vec::new();
         for (x, text) in texts {
             let room = x.max(plot_width - x) - 14.0;
@@ -209,7 +213,7 @@ impl LabelRows {
 
 impl<'a> Marks<'a> {
     /// Places the labels of all marks within the plotted time. All marks get their short labels if
-    /// more of these fit, or if the plot `lacks_height`.
+    /// the long ones do not all fit, or if the plot `lacks_height`.
     pub(super) fn new(
         marks: &'a [Mark],
         time_to_x: impl Fn(f64) -> f64,
@@ -221,12 +225,15 @@ impl<'a> Marks<'a> {
         let mut shown: Vec<&Mark> = marks.iter().filter(is_in_range).collect();
         shown.sort_by(|one, other| one.at_s.total_cmp(&other.at_s));
         let left_out = shown.split_off(shown.len().min(MAX_MARKS));
-        let [long, short] = [Mark::long_text, Mark::short_text].map(|text| {
+        let place = |text: fn(&Mark) -> &str, max_rows| {
             let texts = shown.iter().map(|mark| (time_to_x(mark.at_s), text(mark)));
-            LabelRows::new(texts, plot_width, !lacks_height)
-        });
-        let rows = if lacks_height || short.missing_count() < long.missing_count() {
-            short
+            LabelRows::new(texts, plot_width, max_rows, !lacks_height)
+        };
+        let long = place(Mark::long_text, MAX_ROWS);
+        let rows = if lacks_height {
+            place(Mark::short_text, MAX_ROWS)
+        } else if long.missing_count() > 0 {
+            place(Mark::short_text, MAX_ROWS_OF_SHORT_LABELS)
         } else {
             long
         };

@@ -1,6 +1,9 @@
 //! The summary, a table, a plot, the report and the paper all say what was run.
 
+mod own_words;
 mod plots;
+mod timelines;
+mod truth;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -151,6 +154,7 @@ fn latex_words(directory: &Path) -> String {
         ("\\,", " "),
         ("\\%", "%"),
         ("--", "–"),
+        ("$\\times$", "×"),
     ];
     signs
         .iter()
@@ -251,8 +255,8 @@ fn every_output_has_each_default_placement_and_the_rtts() {
     Experiment::by_replicas(&[WORLD]).assert_each_output_has(&[
         "RTTs of 11 to 244 ms",
         "the leader in Virginia",
-        "3 replicas: replicas in Virginia, Frankfurt and Tokyo",
-        "5 replicas: replicas in Virginia, Frankfurt, Tokyo, Ohio and Oregon",
+        "3 replicas: placed in Virginia, Frankfurt and Tokyo",
+        "5 replicas: placed in Virginia, Frankfurt, Tokyo, Ohio and Oregon",
     ]);
 }
 
@@ -336,8 +340,114 @@ fn the_paper_of_a_sweep_of_sites_lists_them() {
     report::write_paper(&experiment.paths, &paper).unwrap();
     let words = latex_words(&paper.join("generated"));
     assert!(
-        words.contains("varies the leader site (virginia and tokyo)"),
+        words.contains("varies the leader site (Virginia and Tokyo)"),
         "{words}"
+    );
+}
+
+#[test]
+fn the_sites_of_a_few_rows_do_not_stand_for_all() {
+    let table = table(&query(&crate::committed("exam")), "workload");
+    let mut entries = set_up(&table).split([';', '(']);
+    let on_network = entries.find(|entry| entry.contains("the network “world”"));
+    assert_eq!(
+        on_network.map(str::trim),
+        Some("one-sender and one-reader: the network “world” with RTTs of 11 to 155 ms")
+    );
+}
+
+#[test]
+fn the_table_of_elections_describes_what_its_labels_lack() {
+    let dir = tempfile::tempdir().unwrap();
+    report::write_all(&[crate::committed("elections")], dir.path()).unwrap();
+    let table = fs::read_to_string(dir.path().join("tables/elections.md")).unwrap();
+    let exceptions = set_up(&table).split([';', '(']);
+    let for_150_ms: String = exceptions
+        .filter(|one| one.contains("150–300 ms"))
+        .collect();
+    for phrase in ["1 ms RTT", "7 ms fsync latency", "heartbeats every 75 ms"] {
+        assert!(for_150_ms.contains(phrase), "{phrase}: {table}");
+    }
+    assert!(for_150_ms.contains("and 600–1,200 ms: 1 ms RTT"), "{table}");
+}
+
+#[test]
+fn every_output_states_a_missing_fsync_only_if_it_was_measured() {
+    const MISSING: &str = "no fsync before the response";
+    let with_flushes =
+        |count| Experiment::by_clients(&[("system", "etcd"), ("flushes_per_write", count)]);
+    with_flushes("0.01").assert_each_output_has(&[MISSING]);
+    for count in ["", "0.7", "1"] {
+        for (name, text) in with_flushes(count).outputs() {
+            assert!(!text.contains(MISSING), "{count} flushes, {name}: {text}");
+        }
+    }
+}
+
+#[test]
+fn every_output_says_that_the_replicas_ran_on_hosts() {
+    Experiment::by_clients(&[("hosts", "a b c")])
+        .assert_each_output_has(&["replicas on other hosts"]);
+}
+
+#[test]
+fn equal_faults_are_counted_for_readers_and_keep_their_stored_names() {
+    const SHOWN: &str = "3 × pause follower at 50ms for 23ms";
+    let mut experiment = Experiment::by_replicas(&[]).with_pauses(&["50ms"; 3]);
+    experiment.assert_each_output_has(&[SHOWN]);
+    let two = Experiment::by_replicas(&[("config_hash", "two")]).with_pauses(&["50ms"; 2]);
+    experiment.paths.push(experiment.dir.path().join("two"));
+    fs::rename(&two.paths[0], &experiment.paths[1]).unwrap();
+
+    let shown = table(&experiment.query(), "fault");
+    assert!(shown.contains(&format!("| {SHOWN} |")), "{shown}");
+    assert!(
+        shown.contains("| 2 × pause follower at 50ms for 23ms |"),
+        "{shown}"
+    );
+    assert!(
+        !shown.contains("schedule") && !shown.contains(" + "),
+        "{shown}"
+    );
+
+    let rows = crate::query::table(&experiment.query(), "fault", "", "p50");
+    let stored = rows[0]["fault"].as_str().unwrap();
+    assert!(
+        stored.starts_with("3 × pause follower (schedule "),
+        "{stored}"
+    );
+    assert_eq!(
+        rows[2]["fault"],
+        "pause follower at 50ms for 23ms + pause follower at 50ms for 23ms"
+    );
+    for name in [stored, SHOWN] {
+        let selection = Query {
+            filters: vec![format!("fault={name}").parse().unwrap()],
+            ..experiment.query()
+        };
+        assert_eq!(
+            set_up(&table(&selection, "replicas"))
+                .matches(SHOWN)
+                .count(),
+            1
+        );
+    }
+}
+
+#[test]
+fn a_table_by_role_says_why_another_system_has_no_cpu() {
+    let layout = TableLayout {
+        rows: vec!["system".to_owned()],
+        cols: vec!["role".to_owned()],
+        metrics: vec!["cpu".to_owned()],
+        format: TableFormat::Markdown,
+        ..TableLayout::default()
+    };
+    let table = query(&crate::committed("peers")).table(&layout).unwrap();
+    let table = String::from_utf8(table.bytes).unwrap();
+    assert!(
+        table.contains("The metric cpu is unknown for etcd"),
+        "{table}"
     );
 }
 

@@ -14,7 +14,7 @@ POST /api/v2/organizations/invoices/attachments/history/import/all/pages/latest/
 ";
 
 #[test]
-fn a_small_plot_moves_the_description_to_stderr_and_keeps_its_faults() {
+fn a_small_plot_prints_the_whole_description_and_keeps_its_faults() {
     let experiment = Experiment::by_replicas(&[WORLD]).with_pauses(&["100ms"]);
     let layout = PlotLayout {
         size: Some("8.5x5cm".parse().unwrap()),
@@ -22,7 +22,7 @@ fn a_small_plot_moves_the_description_to_stderr_and_keeps_its_faults() {
     };
     let drawn = texts(&experiment.query(), &layout).join(" ");
     assert!(
-        drawn.contains("pause follower") && !drawn.contains("Virginia"),
+        drawn.contains("pause follower") && !drawn.contains("Oregon"),
         "{drawn}"
     );
     let messages = experiment.query().plot(&layout).unwrap().messages.concat();
@@ -31,6 +31,78 @@ fn a_small_plot_moves_the_description_to_stderr_and_keeps_its_faults() {
         "{messages}"
     );
     assert!(messages.contains("the leader in Virginia"), "{messages}");
+}
+
+#[test]
+fn a_plot_of_any_size_has_whole_phrases_its_operation_and_its_filters() {
+    let experiment = Experiment::by_replicas(&[WORLD, ("batch", "19"), ("tls", "on")]);
+    let selection = filtered(&experiment.paths[0], "op=send batch=19");
+    for size in [
+        "8.5x4cm", "8.5x5cm", "8.5x6cm", "8.5x9cm", "12x8cm", "20x20cm",
+    ] {
+        let layout = PlotLayout {
+            size: Some(size.parse().unwrap()),
+            ..experiment.plot_layout()
+        };
+        let drawn = texts(&selection, &layout).join(" ");
+        assert!(!drawn.contains('…'), "{size}: {drawn}");
+        assert!(
+            drawn.contains("send") && drawn.contains("19"),
+            "{size}: {drawn}"
+        );
+        let printed = selection.plot(&layout).unwrap().messages.concat();
+        let phrases = [
+            "Tokyo, Ohio and Oregon",
+            "the leader in Virginia",
+            "244 ms",
+            "TLS",
+        ];
+        let has_all = |text: &str| phrases.iter().all(|phrase| text.contains(phrase));
+        assert!(
+            has_all(&drawn) != has_all(&printed),
+            "{size}: {drawn} {printed}"
+        );
+    }
+}
+
+#[test]
+fn a_shortened_description_keeps_no_rule_without_its_exception() {
+    let selection = filtered(
+        &committed("exam"),
+        "workload=write-heavy,chat,community replicas=3 cpus=all transport=http durability=fsync",
+    );
+    let mut has_rule_by_size = Vec::new();
+    for height in 4..12 {
+        let layout = PlotLayout {
+            x: "workload".to_owned(),
+            y: vec!["p50".to_owned()],
+            size: Some(format!("10x{height}cm").parse().unwrap()),
+            ..PlotLayout::default()
+        };
+        let drawn = texts(&selection, &layout).join(" ");
+        for (rule, exception) in [("64 clients", "402 ops/s"), ("128-byte", "90-byte")] {
+            assert_eq!(drawn.contains(rule), drawn.contains(exception), "{drawn}");
+        }
+        has_rule_by_size.push(drawn.contains("64 clients"));
+    }
+    assert!(has_rule_by_size.contains(&true) && has_rule_by_size.contains(&false));
+}
+
+#[test]
+fn a_reports_plot_file_has_the_end_of_a_long_description() {
+    let dir = tempfile::tempdir().unwrap();
+    telegraft_analysis::report::write_all(&[committed("exam")], dir.path()).unwrap();
+    let svg = fs::read_to_string(dir.path().join("plots/stages.svg")).unwrap();
+    let document = roxmltree::Document::parse(&svg).unwrap();
+    let nodes = document
+        .descendants()
+        .filter(|node| node.has_tag_name("text"));
+    let lines: Vec<&str> = nodes.filter_map(|node| node.text()).collect();
+    let drawn = lines.join(" ");
+    assert!(
+        !drawn.contains('…') && drawn.contains("the network “world”"),
+        "{drawn}"
+    );
 }
 
 #[test]

@@ -3,67 +3,69 @@
 
 use std::collections::BTreeMap;
 
+use super::text::replace_names;
 use super::{Block, ColumnKind, Document, Section, Table};
 
 /// The rounded text of each exact number.
 pub(crate) type Rounded = BTreeMap<String, String>;
 
-/// What readers see in place of parts of a cell.
-struct Labels<'l> {
-    rounded: &'l Rounded,
-    faults: &'l BTreeMap<String, String>,
-}
-
-impl Labels<'_> {
-    fn label(&self, id: &str) -> String {
-        let round = |word| self.rounded.get(word).map_or(word, String::as_str);
-        let label = id.split(' ').map(round).collect::<Vec<_>>().join(" ");
-        // One name can be a part of another.
-        let faults = self.faults.iter().filter(|(name, _)| id.contains(*name));
-        match faults.max_by_key(|(name, _)| name.len()) {
-            Some((name, words)) => label.replace(name, words),
-            None => label,
-        }
-    }
-}
-
 impl Document {
-    /// `faults` has the words for each name of a fault that readers do not see as it is.
-    pub(crate) fn label_for_readers(
-        &mut self,
-        rounded: &Rounded,
-        faults: &BTreeMap<String, String>,
-    ) {
-        if !rounded.is_empty() || !faults.is_empty() {
-            let labels = Labels { rounded, faults };
-            label_tables(&mut self.lead, &mut self.sections, &labels);
+    pub(crate) fn round_for_readers(&mut self, rounded: &Rounded) {
+        if !rounded.is_empty() {
+            self.edit_tables(&|table| table.add_labels(|id| round(id, rounded)));
         }
+    }
+
+    pub(crate) fn edit_tables(&mut self, edit: &dyn Fn(&mut Table)) {
+        edit_tables(&mut self.lead, &mut self.sections, edit);
     }
 }
 
-fn label_tables(blocks: &mut [Block], sections: &mut [Section], labels: &Labels<'_>) {
+fn edit_tables(blocks: &mut [Block], sections: &mut [Section], edit: &dyn Fn(&mut Table)) {
     for block in blocks {
         match block {
-            Block::Table(table) | Block::FileOnlyTable(table) => add_labels(table, labels),
-            Block::Folded { blocks, .. } => label_tables(blocks, &mut [], labels),
+            Block::Table(table) | Block::FileOnlyTable(table) => edit(table),
+            Block::Folded { blocks, .. } => edit_tables(blocks, &mut [], edit),
             _ => {}
         }
     }
     for section in sections {
-        label_tables(&mut section.blocks, &mut section.sections, labels);
+        edit_tables(&mut section.blocks, &mut section.sections, edit);
     }
 }
 
-fn add_labels(table: &mut Table, labels: &Labels<'_>) {
-    for row in &table.rows {
-        for (column, cell) in table.columns.iter_mut().zip(row) {
+fn round(text: &str, rounded: &Rounded) -> String {
+    let words = text.split(' ');
+    let words = words.map(|word| rounded.get(word).map_or(word, String::as_str));
+    words.collect::<Vec<_>>().join(" ")
+}
+
+impl Table {
+    /// Gives readers the new names in the text cells and in the notes.
+    pub(crate) fn rename_for_readers(&mut self, old_and_new: &[(&str, &str)]) {
+        let rename = |text: &str| replace_names(text, old_and_new);
+        self.add_labels(rename);
+        for note in &mut self.notes {
+            *note = note.clone().reworded(rename);
+        }
+    }
+
+    /// Rewords what readers see of each text cell.
+    fn add_labels(&mut self, reword: impl Fn(&str) -> String) {
+        for (at, column) in self.columns.iter_mut().enumerate() {
             if column.kind != ColumnKind::Text {
                 continue;
             }
-            let id = cell.unmarked().shown();
-            let label = labels.label(&id);
-            if label != id {
-                column.labels.push((id, label));
+            for (_, label) in &mut column.labels {
+                *label = reword(label);
+            }
+            // An earlier label of the same cell comes first, and so stays in effect.
+            for row in &self.rows {
+                let id = row[at].unmarked().shown();
+                let label = reword(&id);
+                if label != id {
+                    column.labels.push((id, label));
+                }
             }
         }
     }

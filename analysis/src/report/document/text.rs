@@ -227,6 +227,31 @@ pub(crate) fn escape(text: &str) -> String {
     escaped
 }
 
+/// Replaces each old name that stands as whole words by its new one. The longest old name wins, and
+/// a new name is never replaced again.
+pub(crate) fn replace_names(text: &str, old_and_new: &[(&str, &str)]) -> String {
+    let is_in_word = |c: char| c.is_alphanumeric() || "-_/".contains(c);
+    let mut replaced = String::new();
+    let mut rest = text;
+    let mut is_word_start = true;
+    while let Some(next) = rest.chars().next() {
+        let matches = old_and_new.iter().filter_map(|(old, new)| {
+            let after = rest.strip_prefix(old).filter(|_| !old.is_empty())?;
+            (is_word_start && !after.starts_with(is_in_word)).then_some((*new, after))
+        });
+        if let Some((new, after)) = matches.min_by_key(|(_, after)| after.len()) {
+            replaced += new;
+            rest = after;
+            is_word_start = false;
+        } else {
+            replaced.push(next);
+            rest = &rest[next.len_utf8()..];
+            is_word_start = !is_in_word(next);
+        }
+    }
+    replaced
+}
+
 /// Returns the first sentence of a text, with its full stop.
 pub(crate) fn first_sentence(text: &str) -> &str {
     text.find(". ").map_or(text, |at| &text[..=at])

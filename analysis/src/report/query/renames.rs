@@ -10,7 +10,7 @@ use super::selection::Selection;
 use super::table::{self, Arrangement};
 use super::{Filter, QueryError, TableFormat, TableLayout};
 use crate::lists::{distinct, grouped_by, listed, text_if};
-use crate::report::document::text::one_line;
+use crate::report::document::text::{one_line, replace_names};
 use crate::report::document::{Column, Text};
 use crate::report::wording::description::OwnName;
 
@@ -399,28 +399,10 @@ impl Renames {
         annotations.conditions = self.in_prose(&annotations.conditions);
     }
 
-    /// Replaces each identifier that stands as a whole word. A new name is never replaced again.
     pub(super) fn in_prose(&self, text: &str) -> String {
-        let is_in_word = |c: char| c.is_alphanumeric() || "-_/".contains(c);
-        let mut reworded = String::new();
-        let mut rest = text;
-        let mut is_word_start = true;
-        while let Some(next) = rest.chars().next() {
-            let matches = self.0.iter().filter_map(|renamed| {
-                let after = rest.strip_prefix(renamed.identifier.as_deref()?)?;
-                (is_word_start && !after.starts_with(is_in_word)).then_some((&renamed.new, after))
-            });
-            if let Some((new, after)) = matches.min_by_key(|(_, after)| after.len()) {
-                reworded += new;
-                rest = after;
-                is_word_start = false;
-            } else {
-                reworded.push(next);
-                rest = &rest[next.len_utf8()..];
-                is_word_start = !is_in_word(next);
-            }
-        }
-        reworded
+        let identifiers = self.0.iter();
+        let names = identifiers.filter_map(|one| Some((one.identifier.as_deref()?, &*one.new)));
+        replace_names(text, &names.collect::<Vec<_>>())
     }
 }
 

@@ -1,9 +1,5 @@
 //! Composes the sections of a report.
 
-use std::collections::BTreeMap;
-
-use telegraft_formats::settings::Setting;
-
 use super::results::{consistency, stress};
 use super::summary::Summary;
 use super::{
@@ -15,6 +11,7 @@ use crate::input::run::Run;
 use crate::input::system::has_proxies;
 use crate::lists::distinct;
 use crate::report::document::{Block, Document, Section, Text};
+use crate::report::wording::cells::count_equal_faults;
 use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::hosts;
@@ -164,18 +161,9 @@ pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     document.section(threats);
 
     document.section(reproduce::section(context));
-    document.label_for_readers(&rounded_rates(context), &fault_labels(context));
+    document.round_for_readers(&rounded_rates(context));
+    document.edit_tables(&|table| count_equal_faults(context, table));
     document
-}
-
-/// Returns the words for each name of a fault that readers do not see as it is.
-fn fault_labels(context: &Context<'_>) -> BTreeMap<String, String> {
-    let rows = context.groups.iter().map(|group| group.config());
-    rows.filter_map(|row| {
-        let label = row.label_of(Setting::Fault)?;
-        Some((Setting::Fault.amount(row), label.to_owned()))
-    })
-    .collect()
 }
 
 /// Returns the section on consistency. Stress runs answer the question if there are any, and the

@@ -1,7 +1,12 @@
 //! Cells, phrases and numbers that several parts of a report share.
 
-use telegraft_formats::results::{LatencyUs, Percentile, RunVerdict};
+use std::collections::BTreeMap;
 
+use telegraft_formats::results::{LatencyUs, Percentile, RunVerdict};
+use telegraft_formats::settings::Setting;
+
+use super::context::Context;
+use super::english;
 use crate::groups::group::{Group, PooledLatencies};
 use crate::groups::measurement::Measurement;
 use crate::groups::metric::{Metric, PooledValue};
@@ -11,7 +16,7 @@ use crate::input::run::{Run, known_us};
 use crate::number::{Number, spread};
 use crate::plots::sweep::{DrawnEstimate, PointValue};
 use crate::plots::{Heading, Latency};
-use crate::report::document::{Cell, Doubt, Text};
+use crate::report::document::{Cell, Doubt, Table, Text};
 use crate::stats::Estimate;
 
 /// Whether more than one in five trials is `excluded`. The remaining trials may then not be
@@ -67,6 +72,25 @@ pub(crate) fn system(group: &Group<'_>) -> Cell {
     let replicas = group.config().replicas as u64;
     let cell = Cell::System(group.system(), (replicas > 0).then_some(replicas));
     marked_for(cell, group)
+}
+
+/// Lets readers see `3 × kill follower at 500ms` in place of a stored name of faults.
+pub(crate) fn count_equal_faults(context: &Context<'_>, table: &mut Table) {
+    let rows = || context.groups.iter().map(Group::config);
+    if rows().all(|row| row.label_of(Setting::Fault).is_none()) {
+        return;
+    }
+    // A name that stays must be among them too, because another name can be its beginning.
+    let names: BTreeMap<String, String> = rows()
+        .map(|row| {
+            (
+                Setting::Fault.amount(row),
+                english::amount(Setting::Fault, row),
+            )
+        })
+        .collect();
+    let names: Vec<(&str, &str)> = names.iter().map(|(old, new)| (&**old, &**new)).collect();
+    table.rename_for_readers(&names);
 }
 
 /// Returns the cells that say what a row is about: workload, operation and system.

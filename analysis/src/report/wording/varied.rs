@@ -206,10 +206,14 @@ pub(crate) fn first_directory_first<'c, 'a>(mut groups: Vec<&'c Group<'a>>) -> V
     groups
 }
 
-/// Names a group's value of a key: `16 clients`, `batch 32`.
+/// Names a group's value of a key: `16 clients`, `batch 32`. ⚠ Cells of CSV and JSON have these
+/// words, so a fault keeps its stored name.
 pub(crate) fn phrase(key: Key, group: &Group<'_>) -> String {
     match key {
         Key::Of(Setting::Rate) => format!("{} offered", Setting::Rate.value(group.config())),
+        Key::Of(Setting::Fault) if group.config().label_of(Setting::Fault).is_some() => {
+            format!("the fault “{}”", Setting::Fault.amount(group.config()))
+        }
         Key::Of(Setting::Fault) => english::setting(Setting::Fault, group.config()),
         key => key.phrase(group),
     }
@@ -229,9 +233,9 @@ pub(crate) fn distinguishing(group: &Group<'_>, all: &[&Group<'_>]) -> Vec<Key> 
     [keys, Key::varying(&similar)].concat()
 }
 
-/// Names a group among `all` others.
+/// Names a group among `all` others, for a sentence or a legend.
 pub(crate) fn label_among(group: &Group<'_>, all: &[&Group<'_>]) -> String {
-    label_of_points(&[group], all, None)
+    group.with_counted_faults(label_of_points(&[group], all, None))
 }
 
 /// Names some points of one curve `along` a setting. They have several variants if their trial

@@ -16,7 +16,7 @@ use crate::plots::marked_label;
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::wording::cells::{self, heading};
 use crate::report::wording::context::{Context, keep_first_directory};
-use crate::report::wording::description::{Description, Scope};
+use crate::report::wording::description::{Description, OwnName, Scope};
 use crate::report::wording::phrases::{self, pluralize, replicas};
 
 const CAPTION: &str = "\
@@ -180,6 +180,21 @@ fn label_keys(group: &Group<'_>, all: &[&Group<'_>]) -> Vec<Key> {
     Key::all().filter(is_named).collect()
 }
 
+/// Names the default timeout by its range, as the labels do. Returns `None` if systems differ in it.
+fn default_timeout_name(groups: &[&Group<'_>]) -> Option<OwnName> {
+    let setting = Setting::ElectionTimeout;
+    let mut with_default = groups.to_vec();
+    with_default.retain(|group| !setting.differs_from_default(group.config()));
+    let [name] = &distinct(with_default.iter().map(|group| timeout_label(group)))[..] else {
+        return None;
+    };
+    Some(OwnName {
+        key: Key::Of(setting),
+        value: setting.of(with_default[0].config())?,
+        name: name.clone(),
+    })
+}
+
 /// Describes what the labels of the configurations leave out.
 fn set_up(context: &Context<'_>, all: &[Elections<'_, '_>]) -> String {
     let groups: Vec<&Group<'_>> = all.iter().map(|elections| elections.group).collect();
@@ -193,6 +208,7 @@ fn set_up(context: &Context<'_>, all: &[Elections<'_, '_>]) -> String {
             .iter()
             .map(|elections| elections.label_keys.clone())
             .collect(),
+        own_names: default_timeout_name(&groups).into_iter().collect(),
         ..Scope::of_keys(shown)
     };
     Description::new(context, &groups, &scope).short()

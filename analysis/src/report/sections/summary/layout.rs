@@ -16,6 +16,7 @@ use crate::report::sections::results::{
 use crate::report::sections::topics::{self, Headline};
 use crate::report::sections::warnings;
 use crate::report::wording::audience::Audience;
+use crate::report::wording::cells::count_equal_faults;
 use crate::report::wording::context::Context;
 
 type MakeTable = fn(&Context<'_>) -> Table;
@@ -141,6 +142,8 @@ impl Layout {
         let has_cpu_limit = facts.iter().any(|fact| fact.label == Label::CpuLimit);
         for table in results.iter_mut().chain(&mut tables) {
             table.set_up.clear();
+            count_equal_faults(context, table);
+            *table = table.for_readers();
             table.cpu_limit = table.cpu_limit.filter(|_| !has_cpu_limit);
         }
         Layout {

@@ -58,7 +58,7 @@ pub(crate) struct Scope {
     pub(crate) own_names: Vec<OwnName>,
 }
 
-/// A user's name for one value of a key.
+/// The name under which an output shows one value of a key, such as that of `--rename`.
 #[derive(Clone, Debug)]
 pub(crate) struct OwnName {
     pub(crate) key: Key,
@@ -111,13 +111,6 @@ impl Scope {
             shows_labels: has_column("system"),
             ..Scope::with_differences()
         }
-    }
-
-    /// Whether the output shows a key that varies, for some configurations at least.
-    fn may_show(&self, key: Key) -> bool {
-        self.shows_differences
-            || self.shown.contains(&key)
-            || self.shown_by_row.iter().any(|keys| keys.contains(&key))
     }
 
     fn own_name(&self, key: Key, group: &Group<'_>) -> Option<&str> {
@@ -182,21 +175,16 @@ impl Description {
     pub(crate) fn new(context: &Context<'_>, groups: &[&Group<'_>], scope: &Scope) -> Self {
         // `null` has the load of the clusters beside it, and none of their other settings.
         let has_clusters = groups.iter().any(|group| !group.is_null_system());
-        let mut described = Vec::new();
-        let mut shown_by_row = Vec::new();
-        for (at, group) in groups.iter().enumerate() {
-            if !has_clusters || !group.is_null_system() {
-                described.push(*group);
-                shown_by_row.extend(scope.shown_by_row.get(at).cloned());
-            }
+        let mut indexes: Vec<usize> = (0..groups.len()).collect();
+        indexes.retain(|at| !has_clusters || !groups[*at].is_null_system());
+        let described: Vec<&Group<'_>> = indexes.iter().map(|at| groups[*at]).collect();
+        let mut shown = statement::shown_keys(context, &described, scope);
+        for (keys, at) in shown.iter_mut().zip(indexes) {
+            keys.extend(scope.shown_by_row.get(at).into_iter().flatten());
         }
-        let scope = &Scope {
-            shown_by_row,
-            ..scope.clone()
-        };
-        let naming_keys = NamingKey::all(&described, scope);
+        let naming_keys = NamingKey::all(&described, &shown, scope);
         let mut items = Vec::new();
-        for (property, statements) in statement::all(context, &described, scope) {
+        for (property, statements) in statement::all(context, &described, shown, scope) {
             let merger = Merger {
                 context,
                 property,

@@ -22,19 +22,34 @@ pub(super) struct NamingKey {
     key: Key,
     /// The words for each group's value; `None` if the group lacks the key.
     words: Vec<Option<String>>,
+    /// For each group, whether readers see its value.
+    is_shown: Vec<bool>,
 }
 
 impl NamingKey {
-    /// Returns the keys that vary, and that the output shows.
-    pub(super) fn all(groups: &[&Group<'_>], scope: &Scope) -> Vec<NamingKey> {
-        let mut keys = Key::varying(groups);
-        keys.retain(|key| SUBJECT.contains(key) || scope.may_show(*key));
-        let naming_key = |key: Key| {
-            let words = groups.iter().map(|group| words(key, group, scope));
-            let words = words.collect();
-            NamingKey { key, words }
-        };
-        keys.into_iter().map(naming_key).collect()
+    /// Returns the keys that vary, and that the output shows for some groups at least. `shown` has
+    /// the keys that it shows for each.
+    pub(super) fn all(groups: &[&Group<'_>], shown: &[Vec<Key>], scope: &Scope) -> Vec<NamingKey> {
+        let mut all = Vec::new();
+        for key in Key::varying(groups) {
+            let is_shown = shown
+                .iter()
+                .map(|keys| SUBJECT.contains(&key) || keys.contains(&key));
+            let is_shown: Vec<bool> = is_shown.collect();
+            if is_shown.contains(&true) {
+                let words = groups.iter().map(|group| words(key, group, scope));
+                all.push(NamingKey {
+                    key,
+                    words: words.collect(),
+                    is_shown,
+                });
+            }
+        }
+        all
+    }
+
+    fn can_name(&self, group: usize) -> bool {
+        self.is_shown[group] && self.words[group].is_some()
     }
 }
 
@@ -134,9 +149,9 @@ impl<'n> Namer<'n> {
     fn names_by(&mut self, keys: &[usize], members: &[usize]) -> Option<Names> {
         let mut all = Vec::new();
         for &member in members {
-            // A name has only the keys that its configuration has: an open loop may lack the clients.
+            // A name has only the keys that its row has: an open loop may lack the clients.
             let mut own_keys = keys.to_vec();
-            own_keys.retain(|key| self.keys[*key].words[member].is_some());
+            own_keys.retain(|key| self.keys[*key].can_name(member));
             let name = self.name(&own_keys, member);
             if name.is_empty() || self.ambiguous_names(own_keys).contains(&name) {
                 return None;

@@ -114,14 +114,15 @@ impl Statement {
     }
 }
 
-/// Returns each property with a statement for each group; `None` where it does not apply.
+/// Returns each property with a statement for each group; `None` where it does not apply. `shown`
+/// has the keys that the output shows for each group.
 pub(super) fn all(
     context: &Context<'_>,
     groups: &[&Group<'_>],
+    shown: Vec<Vec<Key>>,
     scope: &Scope,
 ) -> Vec<(Property, Vec<Option<Statement>>)> {
     let networks = sites::Networks::new(groups);
-    let shown = shown_keys(context, groups, scope);
     let has_closed_loop = groups.iter().any(|group| !group.is_open());
     let benchmarks = groups.iter().filter(|group| !group.is_stress());
     let seconds = distinct(benchmarks.map(|group| all_digits(group.config().warmup_s)));
@@ -147,11 +148,12 @@ pub(super) fn all(
 }
 
 /// Returns for each group the keys whose values the output shows.
-fn shown_keys(context: &Context<'_>, groups: &[&Group<'_>], scope: &Scope) -> Vec<Vec<Key>> {
+pub(super) fn shown_keys(
+    context: &Context<'_>,
+    groups: &[&Group<'_>],
+    scope: &Scope,
+) -> Vec<Vec<Key>> {
     let mut shown = vec![scope.shown.clone(); groups.len()];
-    for (keys, in_row) in std::iter::zip(&mut shown, &scope.shown_by_row) {
-        keys.extend(in_row);
-    }
     if scope.shows_differences {
         let indexes = 0..groups.len();
         let workloads = grouped_by(indexes, |at| &groups[*at].config().workload);
