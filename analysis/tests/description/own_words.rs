@@ -54,6 +54,19 @@ fn a_new_name_is_in_the_cells_the_caption_and_the_description() {
 }
 
 #[test]
+fn a_new_name_that_contains_the_old_one_is_applied_once() {
+    let by_workload = TableLayout {
+        rows: vec!["workload".to_owned()],
+        ..layout("p99.99", &["write-heavy=our write-heavy"])
+    };
+    let table = text(&Experiment::by_clients(&[]).query(), &by_workload);
+    assert!(
+        table.contains("Too few samples: our write-heavy, 8 clients"),
+        "{table}"
+    );
+}
+
+#[test]
 fn a_workloads_new_name_leaves_the_same_word_in_the_description() {
     let selection = filtered(&committed("exam"), "workload=elections");
     let table = text(&selection, &layout("election-time", &["elections=idle"]));

@@ -112,6 +112,7 @@ impl Selection<'_> {
     /// Returns the caption and the notes. The `shown` dimensions name the rows that have flags.
     pub(super) fn annotate(&self, metrics: &[MetricInfo], shown: &[&Dimension]) -> Annotations {
         let mut annotations = self.dataset.annotate(&self.rows_with_references());
+        self.renames.reword(&mut annotations);
         let is_by_op = |metric: &MetricInfo| metric.run_metric.is_some_and(Metric::depends_on_op);
         if !metrics.is_empty() && !metrics.iter().any(is_by_op) {
             annotations.operation = None;
@@ -146,6 +147,7 @@ impl Selection<'_> {
         if shows_outage
             && let Some(timeouts) = self.dataset.election_timeouts(&self.rows_with_references())
         {
+            let timeouts = self.renames.in_prose(&timeouts);
             annotations
                 .notes
                 .push(Text::plain(capitalized(&timeouts) + "."));

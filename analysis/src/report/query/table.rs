@@ -172,7 +172,6 @@ pub(super) fn build(
     let column_dimensions = &column_dimensions[..];
     let shown = [&row_dimensions, column_dimensions].concat();
     let mut annotations = selection.annotate(&metrics, &shown);
-    selection.renames.reword(&mut annotations);
     let caption = annotations
         .caption
         .then(annotations.trials)
