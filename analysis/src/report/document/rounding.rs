@@ -1,8 +1,9 @@
-//! Rounds numbers in the cells that name rows. Only readers see the result: these cells are keys in
-//! CSV, JSON and write-ups, and stay exact there.
+//! Rounds numbers and rewords faults in the cells that name rows. Only readers see the result: these
+//! cells are keys in CSV, JSON and write-ups, and stay as they are there.
 
 use std::collections::BTreeMap;
 
+use super::text::replace_names;
 use super::{Block, ColumnKind, Document, Section, Table};
 
 /// The rounded text of each exact number.
@@ -11,38 +12,60 @@ pub(crate) type Rounded = BTreeMap<String, String>;
 impl Document {
     pub(crate) fn round_for_readers(&mut self, rounded: &Rounded) {
         if !rounded.is_empty() {
-            round(&mut self.lead, &mut self.sections, rounded);
+            self.edit_tables(&|table| table.add_labels(|id| round(id, rounded)));
         }
+    }
+
+    pub(crate) fn edit_tables(&mut self, edit: &dyn Fn(&mut Table)) {
+        edit_tables(&mut self.lead, &mut self.sections, edit);
     }
 }
 
-fn round(blocks: &mut [Block], sections: &mut [Section], rounded: &Rounded) {
+fn edit_tables(blocks: &mut [Block], sections: &mut [Section], edit: &dyn Fn(&mut Table)) {
     for block in blocks {
         match block {
-            Block::Table(table) | Block::FileOnlyTable(table) => add_labels(table, rounded),
-            Block::Folded { blocks, .. } => round(blocks, &mut [], rounded),
+            Block::Table(table) | Block::FileOnlyTable(table) => edit(table),
+            Block::Folded { blocks, .. } => edit_tables(blocks, &mut [], edit),
             _ => {}
         }
     }
     for section in sections {
-        round(&mut section.blocks, &mut section.sections, rounded);
+        edit_tables(&mut section.blocks, &mut section.sections, edit);
     }
 }
 
-fn add_labels(table: &mut Table, rounded: &Rounded) {
-    for row in &table.rows {
-        for (column, cell) in table.columns.iter_mut().zip(row) {
+fn round(text: &str, rounded: &Rounded) -> String {
+    let words = text.split(' ');
+    let words = words.map(|word| rounded.get(word).map_or(word, String::as_str));
+    words.collect::<Vec<_>>().join(" ")
+}
+
+impl Table {
+    /// Gives readers the new names in the text cells and in the notes.
+    pub(crate) fn rename_for_readers(&mut self, old_and_new: &[(&str, &str)]) {
+        let rename = |text: &str| replace_names(text, old_and_new);
+        self.add_labels(rename);
+        for note in &mut self.notes {
+            *note = note.clone().reworded(rename);
+        }
+    }
+
+    /// Rewords what readers see of each text cell.
+    fn add_labels(&mut self, reword: impl Fn(&str) -> String) {
+        for (at, column) in self.columns.iter_mut().enumerate() {
             if column.kind != ColumnKind::Text {
                 continue;
             }
-            let id = cell.unmarked().shown();
-            let words: Vec<&str> = id
-                .split(' ')
-                .map(|word| rounded.get(word).map_or(word, String::as_str))
-                .collect();
-            let label = words.join(" ");
-            if label != id {
-                column.labels.push((id, label));
+            for (_, label) in &mut column.labels {
+                *label = reword(label);
+            }
+            // An earlier label of the same cell comes first, and so stays in effect.
+            for row in &self.rows {
+                let id = row[at].unmarked().shown();
+                let label = reword(&id);
+                if label != id {
+                    column.labels.push((id, label));
+                }
             }
         }
     }

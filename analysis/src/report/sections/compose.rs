@@ -11,6 +11,7 @@ use crate::input::run::Run;
 use crate::input::system::has_proxies;
 use crate::lists::distinct;
 use crate::report::document::{Block, Document, Section, Text};
+use crate::report::wording::cells::count_equal_faults;
 use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::hosts;
@@ -161,6 +162,7 @@ pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
 
     document.section(reproduce::section(context));
     document.round_for_readers(&rounded_rates(context));
+    document.edit_tables(&|table| count_equal_faults(context, table));
     document
 }
 

@@ -16,6 +16,7 @@ use crate::report::sections::results::{
 use crate::report::sections::topics::{self, Headline};
 use crate::report::sections::warnings;
 use crate::report::wording::audience::Audience;
+use crate::report::wording::cells::count_equal_faults;
 use crate::report::wording::context::Context;
 
 type MakeTable = fn(&Context<'_>) -> Table;
@@ -142,6 +143,8 @@ impl Layout {
         let has_steal = steal_note(context).is_some();
         for table in results.iter_mut().chain(&mut tables) {
             table.set_up.clear();
+            count_equal_faults(context, table);
+            *table = table.for_readers();
             table.cpu_limit = table.cpu_limit.filter(|_| !has_cpu_limit);
             table.steal.take_if(|_| has_steal);
         }
