@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use super::{Flaw, Outputs, result};
 use crate::query::filtered;
 
-const NOTE: &str = "such pauses may raise the p99";
+const NOTE: &str = "host may raise the p99";
 
 /// Returns the results of 1, 3 and 5 replicas. The trials of 5 replicas have this steal.
 fn with_steal(suite: &'static str, flaw: Flaw, by_trial: [&str; 3]) -> TempDir {
@@ -56,8 +56,9 @@ fn the_note_needs_two_percent_in_most_trials_and_gives_the_amount() {
     ] {
         for suite in ["default", "mine"] {
             let summary = printed_summary(&with_steal(suite, Flaw::None, by_trial));
-            let expected = amount
-                .map(|amount| format!("p99 CPU steal was {amount} (telegraft ×5), and {NOTE}"));
+            let expected = amount.map(|amount| {
+                format!("p99 CPU steal was {amount}, and pauses by the VM's {NOTE} and higher percentiles (affected: telegraft ×5)")
+            });
             assert!(summary.contains(&expected.unwrap_or_default()), "{summary}");
             assert_eq!(
                 summary.matches("steal").count(),
@@ -72,9 +73,9 @@ fn the_note_needs_two_percent_in_most_trials_and_gives_the_amount() {
 fn a_table_has_the_note_only_with_a_tail_latency_of_that_configuration() {
     let dir = with_steal("mine", Flaw::None, ["0.04"; 3]);
     for (filter, metric, note) in [
-        ("", "p99", Some("4 % (5 replicas), and")),
-        ("", "p99.99", Some("4 % (5 replicas), and")),
-        ("replicas=5", "max", Some("4 %, and")),
+        ("", "p99", Some("(affected: 5 replicas)")),
+        ("", "p99.99", Some("(affected: 5 replicas)")),
+        ("replicas=5", "max", Some("higher percentiles.")),
         ("replicas=1,3", "p99", None),
         ("", "p95", None),
         ("", "mean", None),
@@ -131,14 +132,14 @@ fn a_comparison_names_the_side_with_the_steal() {
     let [quiet, noisy] = dirs.each_ref().map(|dir| vec![dir.path().join("results")]);
     let sides = compare::sides(&quiet, &noisy, 0.03).unwrap().markdown();
     assert!(
-        sides.contains("4 % (write-heavy: telegraft ×5 in B)"),
+        sides.contains("(affected: write-heavy: telegraft ×5 in B)"),
         "{sides}"
     );
     let by_replicas = compare::by(&noisy, Setting::Replicas, 0.03)
         .unwrap()
         .markdown();
     assert!(
-        by_replicas.contains("4 % (write-heavy: telegraft ×5)"),
+        by_replicas.contains("(affected: write-heavy: telegraft ×5)"),
         "{by_replicas}"
     );
     assert!(

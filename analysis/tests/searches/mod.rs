@@ -271,7 +271,10 @@ fn each_output_gives_the_lowest_failing_rates_and_the_number_of_estimates() {
             assert!(text.contains(estimates) && text.contains(failing), "{text}");
         }
     }
-    assert!(markdown(&[&three]).contains("The lowest failing rate was 1,000 ops/s."));
+    assert!(
+        markdown(&[&three]).contains("median estimate, the lowest failing rate was 1,000 ops/s.")
+    );
+    assert!(saved_table(&three, TableFormat::Markdown).contains("span 600 to 1,400 ops/s."));
     let json = report::draft(&[dir.path().to_owned()])
         .unwrap()
         .json()
@@ -317,6 +320,8 @@ fn a_rate_is_marked_if_its_probe_had_too_few_samples_for_the_slo() {
         )
         .unwrap();
         let text = report::write(dir.path()).unwrap().markdown;
+        let probes = fs::read_to_string(dir.path().join("tables/find-max.md")).unwrap();
+        assert!(probes.contains("this is just the maximum"), "{probes}");
         assert_eq!(
             text.contains(lack.unwrap_or("rests on too few")),
             lack.is_some(),

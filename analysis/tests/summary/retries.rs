@@ -50,7 +50,7 @@ fn the_advice_fits_the_statuses_and_the_settings() {
         "lower the load",
         "logs",
     ];
-    let cases: [Case; 10] = [
+    let cases: [Case; 11] = [
         (
             |row| use_own_program(row, "any"),
             |dir| fail_with(dir, "503"),
@@ -72,6 +72,14 @@ fn the_advice_fits_the_statuses_and_the_settings() {
             &["lower the load"],
         ),
         (|_| {}, |dir| fill_mailbox(dir, "4"), &["--mailbox-size"]),
+        (
+            |row| {
+                row.durability = "unknown".into();
+                row.clients = 5_000;
+            },
+            |dir| fail_with(dir, "503"),
+            &["ulimit", "lower the load"],
+        ),
         // The 64 clients cannot fill this mailbox.
         (|_| {}, |dir| fill_mailbox(dir, "1000"), &["lower the load"]),
         (

@@ -141,7 +141,7 @@ impl Comparison {
                 configurations.push(side);
             }
         }
-        Some(steal::phrase(&configurations)? + ".")
+        Some(steal::phrase(&configurations, "configuration")? + ".")
     }
 
     /// Returns the sentences below the table.

@@ -4,7 +4,7 @@ use telegraft_formats::results::PositionRow;
 
 use super::Filter;
 use super::dataset::{Annotations, Dimension, Flag, MetricInfo, Row, SetUp, label, partition};
-use super::results::OP;
+use super::results::{OP, TRIAL};
 use super::selection::Selection;
 use crate::groups::metric::Metric;
 use crate::input::op::{ALL, Op};
@@ -102,7 +102,9 @@ impl Selection<'_> {
             name: one_line(&label(row, shown)),
             by_trial: self.dataset.steal_by_trial(row),
         });
-        steal::phrase(&rows.collect::<Vec<_>>())
+        let is_by_trial = shown.iter().any(|dimension| dimension.name == TRIAL);
+        let noun = if is_by_trial { "run" } else { "configuration" };
+        steal::phrase(&rows.collect::<Vec<_>>(), noun)
     }
 
     /// Returns `None` for several values, which the rows, an axis or the legend name already.

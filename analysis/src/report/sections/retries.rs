@@ -27,7 +27,7 @@ const MIN_SHARE_OF_REQUESTS: f64 = 0.001;
 enum Remedy {
     #[strum(to_string = "If the followers return 503, use --targets leader.")]
     TargetLeader,
-    #[strum(to_string = "A full mailbox rejects requests, so try a larger --mailbox-size.")]
+    #[strum(to_string = "If the mailbox was full, use a larger --mailbox-size.")]
     LargerMailbox,
     #[strum(to_string = "If the replicas are out of open files, raise their limit (ulimit -Hn).")]
     MoreOpenFiles,
@@ -99,12 +99,13 @@ fn remedies(run: &Run) -> Vec<Remedy> {
             RequestFailure::Status(503) if has_system_file(row) && asks_followers => {
                 remedies.push(Remedy::TargetLeader);
             }
-            RequestFailure::Status(503) if may_fill_mailbox(run) => {
-                remedies.push(Remedy::LargerMailbox);
-            }
             RequestFailure::Status(503) if is_default(row) => {
                 remedies.extend(may_lack_files.then_some(Remedy::MoreOpenFiles));
-                remedies.push(Remedy::LessLoad);
+                remedies.push(if may_fill_mailbox(run) {
+                    Remedy::LargerMailbox
+                } else {
+                    Remedy::LessLoad
+                });
             }
             RequestFailure::Status(504) | RequestFailure::Timeout => {
                 remedies.push(Remedy::LessLoad);
@@ -122,6 +123,10 @@ fn remedies(run: &Run) -> Vec<Remedy> {
 
 /// Whether the clients could have more requests in flight than a replica's mailbox holds.
 fn may_fill_mailbox(run: &Run) -> bool {
+    // The results do not record the settings of a cluster that was already running.
+    if run.is_external() {
+        return false;
+    }
     let line = run.line();
     let Some(SettingValue::Number(size)) = Setting::MailboxSize.of(line) else {
         return false;

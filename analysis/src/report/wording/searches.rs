@@ -9,7 +9,7 @@ use crate::groups::group::Group;
 use crate::groups::id::in_macro;
 use crate::groups::key::Key;
 use crate::groups::search::Capacity;
-use crate::lists::{distinct, join_non_empty, listed, span, text_if};
+use crate::lists::{capitalized, distinct, join_non_empty, listed, span, text_if};
 use crate::number::{all_digits, percent_off};
 
 /// The subtitle of a plot has room for the lowest failing rates of this many searches.
@@ -65,22 +65,50 @@ pub(crate) fn estimates(all: &[&Capacity<'_>]) -> Option<String> {
     })
 }
 
-/// For example `the lowest failing rate was 900 ops/s (3 replicas) and 700 ops/s (5 replicas)`.
-pub(crate) fn lowest_failing_rates(all: &[&Capacity<'_>]) -> Option<String> {
-    let mut rates = Vec::new();
-    for (capacity, name) in all.iter().zip(names(all)) {
-        if let Some(rate) = capacity.lowest_failing_per_s() {
-            let name = text_if(!name.is_empty(), format!(" ({name})"));
-            rates.push(format!("{} ops/s{name}", all_digits(rate)));
+/// For example `the median estimate's lowest failing rate was 900 ops/s (3 replicas)`. Another
+/// estimate may have failed at a lower rate.
+fn lowest_failing_rates(all: &[&Capacity<'_>]) -> Option<String> {
+    let rates = by_search(all, |capacity| {
+        capacity.lowest_failing_per_s().map(all_digits)
+    })?;
+    let has_median = all.iter().any(|capacity| capacity.searches.len() > 1);
+    let owner = text_if(has_median, "median estimate's ");
+    Some(format!("the {owner}lowest failing rate was {rates}"))
+}
+
+/// For example `the estimates span 600 to 900 ops/s (3 replicas)`.
+fn ranges(all: &[&Capacity<'_>]) -> Option<String> {
+    let ranges = by_search(all, |capacity| {
+        let rates = distinct(capacity.rates_per_s());
+        if rates.len() > 1 {
+            span(rates, all_digits)
+        } else {
+            None
         }
+    })?;
+    Some(format!("the estimates span {ranges}"))
+}
+
+/// Lists the `rates` of the searches that have any, each with the name of its search.
+fn by_search(
+    all: &[&Capacity<'_>],
+    rates: impl Fn(&Capacity<'_>) -> Option<String>,
+) -> Option<String> {
+    let mut items = Vec::new();
+    for (capacity, name) in all.iter().zip(names(all)) {
+        let name = text_if(!name.is_empty(), format!(" ({name})"));
+        items.extend(rates(capacity).map(|rates| format!("{rates} ops/s{name}")));
     }
-    if rates.is_empty() {
+    if items.is_empty() {
         return None;
     }
-    Some(format!(
-        "the lowest failing rate was {}",
-        listed(rates, "and")
-    ))
+    Some(listed(items, "and"))
+}
+
+/// Returns the sentences on the precision for a table or a caption.
+pub(crate) fn notes(all: &[&Capacity<'_>]) -> Vec<String> {
+    let phrases = ranges(all).into_iter().chain(lowest_failing_rates(all));
+    phrases.map(|phrase| capitalized(&phrase) + ".").collect()
 }
 
 /// Returns the phrases on the precision for a plot, which has little room.

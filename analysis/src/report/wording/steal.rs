@@ -16,7 +16,7 @@ const MIN_STEAL: f64 = 0.02;
 /// The note counts the configurations if their names are longer than this.
 const MAX_NAMES_CHARS: usize = 80;
 
-const EFFECT: &str = "and such pauses may raise the p99 and higher percentiles";
+const EFFECT: &str = "and pauses by the VM's host may raise the p99 and higher percentiles";
 
 /// The CPU steal of one configuration.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -50,7 +50,8 @@ pub(crate) fn affects(metric: Metric) -> bool {
 }
 
 /// Returns the note without a full stop, if most trials of any configuration had steal.
-pub(crate) fn phrase(configurations: &[Steal]) -> Option<String> {
+/// `noun` says what the configurations are, if the note counts them.
+pub(crate) fn phrase(configurations: &[Steal], noun: &str) -> Option<String> {
     let all = distinct(configurations);
     let (affected, others): (Vec<&Steal>, Vec<&Steal>) =
         all.iter().partition(|steal| steal.is_in_most_trials());
@@ -62,11 +63,11 @@ pub(crate) fn phrase(configurations: &[Steal]) -> Option<String> {
     let scope = if others.iter().all(|steal| steal.by_trial.is_empty()) {
         String::new()
     } else if (1..=MAX_NAMES_CHARS).contains(&names.chars().count()) {
-        format!(" ({names})")
+        format!(" (affected: {names})")
     } else {
-        format!(" ({} of {} configurations)", affected.len(), all.len())
+        format!(" (affected: {} of {} {noun}s)", affected.len(), all.len())
     };
-    Some(format!("CPU steal was {amount}{trials}{scope}, {EFFECT}"))
+    Some(format!("CPU steal was {amount}{trials}, {EFFECT}{scope}"))
 }
 
 /// Returns the [`phrase`] for the included trials of some groups.
@@ -80,7 +81,10 @@ pub(crate) fn of_groups(groups: &[&Group<'_>]) -> Option<String> {
         ) + &group.system(),
         by_trial: by_trial(group.included_runs.iter().copied()),
     };
-    phrase(&groups.iter().map(steal).collect::<Vec<_>>())
+    phrase(
+        &groups.iter().map(steal).collect::<Vec<_>>(),
+        "configuration",
+    )
 }
 
 /// Says how many of some runs had steal, and how much: `CPU steal was 8 to 9 % in 2 of these runs`.

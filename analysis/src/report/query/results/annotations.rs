@@ -49,8 +49,7 @@ impl Results<'_> {
             let slos = distinct(all.iter().map(|search| search.slo())).join(", or ");
             essentials.push(format!("SLO: {slos}"));
             essentials.extend(searches::in_plot(&all));
-            let failing = searches::lowest_failing_rates(&all);
-            notes.extend(failing.map(|rates| Text::plain(capitalized(&rates) + ".")));
+            notes.extend(searches::notes(&all).into_iter().map(Text::plain));
             let estimates =
                 searches::estimates(&all).map(|count| format!(" {}.", capitalized(&count)));
             Text::plain(format!("{} SLO: {slos}.", estimates.unwrap_or_default()))

@@ -16,7 +16,7 @@ use crate::report::wording::load::{reads_note, search_note};
 use crate::report::wording::phrases::capitalized;
 use crate::report::wording::searches;
 
-const CAPTION: &str = "The highest rate that meets the SLO, as the median of the estimates. The lowest failing rate is that of the median estimate.";
+const CAPTION: &str = "The highest rate that meets the SLO, as the median of the estimates. The lowest failing rate is that of the median estimate; a lower bound has none.";
 
 const COLUMNS: [Column; 5] = [
     Column::text("configuration", "configuration"),
@@ -100,14 +100,20 @@ fn sentence(name: &str, capacity: &Capacity<'_>) -> String {
     if name.is_empty()
         && let Some(failing) = capacity.lowest_failing_per_s()
     {
-        let only = text_if(capacity.searches.len() == 1, " of the only estimate");
+        let estimate = if capacity.searches.len() == 1 {
+            "only"
+        } else {
+            "median"
+        };
         text += &format!(
-            " The lowest failing rate{only} was {} ops/s.",
+            " In the {estimate} estimate, the lowest failing rate was {} ops/s.",
             all_digits(failing)
         );
     }
     if let Some(few) = capacity.few_samples() {
-        text += &format!(" This rate rests on too few samples: its probe had {few}.");
+        text += &format!(
+            " This rate rests on too few samples, and needs a longer duration: its probe had {few}."
+        );
     }
     let disturbances: Vec<Doubt> = capacity
         .disturbances()

@@ -58,6 +58,16 @@ fn latency(
     }
 }
 
+/// Returns a percentile of all operations, with a mark if the probe had too few samples for it.
+fn latency_cell(capacity: &Capacity<'_>, probe: &ProbeRow, percentile: Percentile) -> Cell {
+    let samples = pooled(capacity.run(probe).as_slice(), ALL, "");
+    let has_few_samples = samples.is_some_and(|samples| samples.has_few_samples(percentile));
+    match cells::latency(latency(capacity, probe, ALL, percentile)) {
+        Cell::Number(number) if has_few_samples => Cell::Sparse(number),
+        cell => cell,
+    }
+}
+
 fn doubts(context: &Context<'_>, capacity: &Capacity<'_>, probe: &ProbeRow) -> Vec<Doubt> {
     let run = capacity.run(probe);
     run.map_or(Vec::new(), |run| context.doubts_of_run(run))
@@ -208,7 +218,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             row.extend(
                 percentiles
                     .iter()
-                    .map(|percentile| cells::latency(latency(&capacity, probe, ALL, *percentile))),
+                    .map(|percentile| latency_cell(&capacity, probe, *percentile)),
             );
             row.extend([
                 Cell::text(&name).only_if(!name.is_empty()),
