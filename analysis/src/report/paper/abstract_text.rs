@@ -3,33 +3,73 @@
 use super::conclusions::{
     self, actor_design_conclusion, consensus_conclusion, replicas_conclusion,
 };
-use super::{latency, speed, sweep};
+use super::experiments::description::Design;
+use super::experiments::subsection::Experiment;
+use super::method::directories_sentence;
+use super::{Results, latency, latex, speed};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
-use crate::input::data::Source;
 use crate::input::system::Subject;
-use crate::lists::{distinct, listed, present};
+use crate::lists::{distinct, present};
 use crate::report::document::{Text, doubts};
+use crate::report::sections::results::failover;
 use crate::report::sections::results::growth::durations::join_sentence;
 use crate::report::sections::results::latency::deliveries;
 use crate::report::sections::results::versions::Versions;
-use crate::report::sections::results::{capacity, failover};
 use crate::report::sections::warnings;
-use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
+use crate::report::wording::phrases::pluralize;
 use crate::report::wording::{caveats, cells, site};
 
 const CAVEATS: &str = "Some results have caveats, which the evaluation states.";
 
-/// Returns the paragraphs of the abstract. Without a conclusion on the title's question, it says
-/// what the `experiment`, which may include other systems, varied and measured.
-pub(super) fn paragraphs(
-    context: &Context<'_>,
-    experiment: &Context<'_>,
-    verdict: &ConsistencyVerdict,
-    versions: Option<&Versions<'_, '_>>,
-) -> [Text; 4] {
-    let data = context.data;
+const SEVERAL_MACHINES: &str = "The experiments ran on different machines, which the method names.";
+
+/// The results of more experiments would not fit on the title page.
+const MAX_EXPERIMENTS: usize = 5;
+
+pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> String {
+    let versions = results.versions.as_ref();
+    let mut paragraphs = vec![
+        paragraph(opening(results, experiments)),
+        paragraph(performance(&results.questions.context, versions)),
+    ];
+    paragraphs.extend(experiments.iter().take(MAX_EXPERIMENTS).map(|experiment| {
+        let result = Text::plain(format!(" {}", experiment.result()));
+        Text::emphasis(format!("{}.", experiment.heading)).then(result)
+    }));
+    if experiments.len() > MAX_EXPERIMENTS {
+        let others = pluralize(experiments.len() - MAX_EXPERIMENTS, "more experiment");
+        let sentence = format!("The conclusions also have the results of {others}.");
+        paragraphs.push(Text::plain(sentence));
+    }
+    paragraphs.push(paragraph(faults_and_overload(results)));
+    paragraphs.push(paragraph(present([
+        Some(directories_sentence(
+            results.presented.context.data,
+            versions,
+        )),
+        has_caveats(results, experiments).then(|| CAVEATS.to_owned()),
+    ])));
+    let text: String = paragraphs.iter().map(latex::paragraph).collect();
+    format!(
+        "\\begin{{abstract}}\n\\noindent {}\n\\end{{abstract}}\n",
+        text.trim_end()
+    )
+}
+
+fn paragraph(sentences: Vec<String>) -> Text {
+    Text::plain(sentences.join(" "))
+}
+
+/// Whether the results allow a conclusion on the question of the paper's title.
+fn answers_title(context: &Context<'_>) -> bool {
+    consensus_conclusion(context).is_some() || replicas_conclusion(context).is_some()
+}
+
+/// Says what was measured, and where.
+fn opening(results: &Results<'_>, experiments: &[Experiment<'_>]) -> Vec<String> {
+    let data = results.whole.data;
     let subject = match &data.subject {
         _ if data.runs.is_empty() && data.stress.is_empty() && data.situations.is_empty() => {
             "a chat server".to_owned()
@@ -43,87 +83,110 @@ pub(super) fn paragraphs(
                 .to_owned()
         }
     };
-    let site = data.runs.first().map(|run| site::sentence(data, run));
+    let question = "What does consensus cost a chat service?";
+    let mut sentences = present([
+        warnings::draft(&results.presented.context),
+        answers_title(&results.questions.context).then(|| question.to_owned()),
+        Some(format!("This report evaluates {subject}.")),
+    ]);
+    let mut parts = vec![results.questions.context.data];
+    parts.extend(
+        experiments
+            .iter()
+            .map(|experiment| experiment.context().data),
+    );
+    let sites = parts
+        .into_iter()
+        .filter_map(|data| Some(site::sentence(data, data.runs.first()?)));
+    match &distinct(sites)[..] {
+        [_, _, ..] => sentences.push(SEVERAL_MACHINES.to_owned()),
+        site => sentences.extend_from_slice(site),
+    }
+    sentences
+}
+
+fn main_group<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
+    speed::main_group(context).or(latency::main_groups(context).first().copied())
+}
+
+/// Gives the main answers on throughput and latency. Without a conclusion on the title's question, it
+/// also says what was varied.
+fn performance(context: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> Vec<String> {
+    let mut sentences = Vec::new();
+    if !answers_title(context) && !context.varied.is_empty() {
+        sentences = Design::new(context).sentences();
+    }
+    let main_group = main_group(context);
+    let chat = latency::chat(context).filter(|chat| Some(*chat) != main_group);
+    sentences.extend(present([
+        speed_sentences(context, main_group),
+        conclusions::below_ceiling(context),
+        conclusions::replicas_for_abstract(context),
+        chat.and_then(|chat| chat_sentences(context, chat)),
+        versions.and_then(Versions::headline),
+        versions.and_then(latency::note_on_versions_headline),
+    ]));
+    sentences
+}
+
+fn faults_and_overload(results: &Results<'_>) -> Vec<String> {
+    let context = &results.questions.context;
+    let presented = &results.presented.context;
     // A post-run audit says nothing about consistency during the run.
-    let method = if conclusions::has_faults(context) {
+    let method = if conclusions::has_faults(presented.subject_only()) {
         "Consistency was tested by fault injection."
     } else {
         "No stress run was made. Post-run audits can check only the final state."
     };
-    let main_group = speed::main_group(context).or(latency::main_groups(context).first().copied());
-    let covered = if context.is_users_experiment() {
-        experiment.all()
-    } else {
-        present([main_group])
-    };
-    let main_conclusions = [
+    present([
+        Some(method.to_owned()),
+        Some(conclusions::consistency_for_abstract(
+            presented,
+            results.verdict,
+        )),
+        conclusions::coverage_gaps_note(presented.subject_only()),
+        outage_sentences(context),
+        failover::lost_quorum_for_abstract(context),
+        actor_design_conclusion(context).map(|conclusion| conclusion.lesson),
+    ])
+}
+
+fn has_caveats(results: &Results<'_>, experiments: &[Experiment<'_>]) -> bool {
+    let context = &results.questions.context;
+    let main_conclusions = present([
         consensus_conclusion(context),
         replicas_conclusion(context),
         actor_design_conclusion(context),
-    ];
-    let has_conclusion_caveats = main_conclusions
+    ]);
+    let versions = results.versions.as_ref();
+    main_conclusions
         .iter()
-        .flatten()
-        .any(|conclusion| !conclusion.caveats.is_empty());
-    let mut covered_runs = covered.iter().flat_map(|group| &group.runs);
-    let has_invalid_runs = covered_runs.any(|run| !run.valid());
-    let has_version_caveats = versions.is_some_and(|versions| !versions.caveats().is_empty());
-    let has_caveats = has_conclusion_caveats
-        || has_invalid_runs
-        || has_version_caveats
-        || !cells::doubts(&covered).is_empty()
-        || !caveats::sentences(context, &covered).is_empty()
-        || caveats::delayed_ack(&context.all()).is_some();
-    let [consensus, replicas, actor_design] = main_conclusions;
-    let mut opening = format!("This report evaluates {subject}.");
-    let mut set_up = None;
-    // The probes of a search are no sweep of rates, and none of them is its result.
-    let highest_rates = capacity::answer(context).filter(|_| begins_with_search(context));
-    if consensus.is_some() || replicas.is_some() {
-        opening.insert_str(0, "What does consensus cost a chat service? ");
-    } else if highest_rates.is_none() {
-        set_up = sweep::introduction(experiment);
-    }
-    // A sweep has no main configuration whose values the abstract could quote.
-    let mut speed = None;
-    let mut outage = None;
-    if !experiment.is_sweep() {
-        speed = highest_rates.or_else(|| speed_sentences(context, main_group));
-        outage = outage_sentences(context);
-    }
-    let gaps = conclusions::coverage_gaps_note(context);
-    let paragraph = |sentences: Vec<String>| Text::plain(sentences.join(" "));
-    [
-        paragraph(present([warnings::draft(context), Some(opening), site])),
-        paragraph(present([
-            set_up,
-            speed,
-            conclusions::below_ceiling(context),
-            conclusions::replicas_for_abstract(context),
-            versions.and_then(Versions::headline),
-            versions.and_then(latency::note_on_versions_headline),
-        ])),
-        paragraph(present([
-            Some(method.to_owned()),
-            Some(conclusions::consistency_for_abstract(context, verdict)),
-            gaps,
-            outage,
-            failover::lost_quorum_for_abstract(experiment),
-            actor_design.map(|conclusion| conclusion.lesson),
-        ])),
-        paragraph(present([
-            Some(directories(context, versions)),
-            if has_caveats {
-                Some(CAVEATS.to_owned())
-            } else {
-                None
-            },
-        ])),
-    ]
+        .any(|conclusion| !conclusion.caveats.is_empty())
+        || versions.is_some_and(|versions| !versions.caveats().is_empty())
+        || is_doubtful(
+            context,
+            &present([main_group(context), latency::chat(context)]),
+        )
+        || experiments
+            .iter()
+            .any(|experiment| is_doubtful(experiment.context(), &experiment.context().all()))
 }
 
-fn begins_with_search(context: &Context<'_>) -> bool {
-    context.data.sources.first().is_some_and(Source::is_search)
+fn is_doubtful(context: &Context<'_>, covered: &[&Group<'_>]) -> bool {
+    let mut runs = covered.iter().flat_map(|group| &group.runs);
+    runs.any(|run| !run.valid())
+        || !cells::doubts(covered).is_empty()
+        || !caveats::sentences(context, covered).is_empty()
+        || caveats::delayed_ack(&context.all()).is_some()
+}
+
+fn chat_sentences(context: &Context<'_>, chat: &Group<'_>) -> Option<String> {
+    let sentences = [
+        Some(latency::sentence(context, chat)?),
+        latency::cpu_limit_note(&[chat]),
+        marks_sentence(&[chat]),
+    ];
+    Some(present(sentences).join(" "))
 }
 
 /// Gives the main configuration's delivery latency, or else its throughput and response time. If a
@@ -162,22 +225,4 @@ fn marks_sentence(quoted: &[&Group<'_>]) -> Option<String> {
         "This measurement has a caveat: {}.",
         reasons.join("; ")
     ))
-}
-
-/// Names the result directories, so that nobody takes another's measurements for their own.
-fn directories(context: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> String {
-    let sources = context.data.sources.iter();
-    let names = sources
-        .map(|source| source.name.as_str())
-        .chain(versions.map(Versions::directory));
-    let names = distinct(names.map(|name| format!("“{name}”")));
-    let noun = if names.len() == 1 {
-        "directory"
-    } else {
-        "directories"
-    };
-    format!(
-        "The measurements are stored in the {noun} {}.",
-        listed(&names, "and")
-    )
 }

@@ -2,18 +2,21 @@
 
 use telegraft_formats::settings::Setting;
 
+use super::Results;
 use super::conditions::{delay_conclusion, placement_conclusion};
-use super::latency::note_on_versions_headline;
+use super::experiments::subsection::Experiment;
+use super::latency::{self, note_on_versions_headline};
+use super::latex::{itemize, prose};
 use super::speed::{clients, main_group};
 use super::workloads::mostly;
 use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::faults::has_unknown_outage;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
-use crate::groups::pairing::{Change, Difference, difference};
+use crate::groups::pairing::{Difference, difference};
 use crate::lists::{listed, present, text_if};
-use crate::number::{percent_off, sig3, signed_percent};
-use crate::report::document::doubts;
+use crate::number::{percent_off, sig3};
+use crate::report::document::{Text, doubts};
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::versions::Versions;
@@ -23,6 +26,7 @@ use crate::report::sections::results::{
 use crate::report::wording::audit::Retention;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
+use crate::report::wording::effects::change::MetricChange;
 use crate::report::wording::phrases::{self, main_op};
 use crate::report::wording::{caveats, cells, site};
 
@@ -59,22 +63,57 @@ impl Conclusion {
     }
 }
 
-/// Returns the conclusions that the results allow, in the order of the questions.
-pub(super) fn conclusions(
-    context: &Context<'_>,
-    verdict: &ConsistencyVerdict,
-    versions: Option<&Versions<'_, '_>>,
-) -> Vec<Conclusion> {
-    present([
-        actor_design_conclusion(context),
-        consistency_conclusion(context, verdict),
-        consensus_conclusion(context),
-        delay_conclusion(context),
-        placement_conclusion(context),
-        outage_conclusion(context),
-        replicas_conclusion(context),
-        versions.and_then(versions_conclusion),
-    ])
+/// Draws one conclusion, if the results allow it.
+type Rule = fn(&Context<'_>) -> Option<Conclusion>;
+
+/// The conclusions on performance, in the order of the questions.
+const RULES: [Rule; 5] = [
+    consensus_conclusion,
+    delay_conclusion,
+    placement_conclusion,
+    outage_conclusion,
+    replicas_conclusion,
+];
+
+/// Whether the results allow a conclusion on one of the paper's hypotheses.
+pub(super) fn has_any(context: &Context<'_>) -> bool {
+    actor_design_conclusion(context).is_some() || RULES.iter().any(|rule| rule(context).is_some())
+}
+
+/// Returns the list of conclusions: those on the questions, and then the result of each experiment.
+pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> String {
+    let questions = &results.questions.context;
+    // An experiment with a subsection may meet the preconditions too, as a single failover does.
+    let draw = |rule: Rule| match rule(questions) {
+        None if !experiments.is_empty() => rule(results.whole),
+        conclusion => conclusion,
+    };
+    let mut all = present([
+        draw(actor_design_conclusion),
+        consistency_conclusion(&results.presented.context, results.verdict),
+        chat_conclusion(questions),
+    ]);
+    all.extend(RULES.into_iter().filter_map(draw));
+    all.extend(results.versions.as_ref().and_then(versions_conclusion));
+    all.extend(experiments.iter().map(|experiment| Conclusion {
+        lesson: format!("{}.", experiment.heading),
+        reasons: vec![experiment.result()],
+        caveats: experiment.caveats(),
+    }));
+    itemize(all.iter().map(item))
+}
+
+fn item(conclusion: &Conclusion) -> String {
+    let evidence = [&conclusion.reasons[..], &conclusion.caveats].concat();
+    let lesson = prose(&Text::plain(&conclusion.lesson));
+    let evidence = prose(&Text::plain(evidence.join(" ")));
+    format!("\\textbf{{{lesson}}} {evidence}")
+}
+
+fn chat_conclusion(context: &Context<'_>) -> Option<Conclusion> {
+    let chat = latency::chat(context)?;
+    let lesson = latency::sentence(context, chat)?;
+    Conclusion::new(context, &[chat], lesson, [latency::cpu_limit_note(&[chat])])
 }
 
 fn versions_conclusion(versions: &Versions<'_, '_>) -> Option<Conclusion> {
@@ -129,12 +168,18 @@ pub(super) fn consistency_for_abstract(
 }
 
 fn consistency_lesson(context: &Context<'_>, verdict: &ConsistencyVerdict) -> &'static str {
+    let systems = context
+        .groups
+        .iter()
+        .filter(|group| !group.is_null_system());
+    let has_several_systems = Setting::System.varies(systems.map(Group::config));
+    let context = context.subject_only();
     match (verdict.consistent, has_faults(context)) {
         (None, _) if consistency::passed_checks(context).is_some() => {
             "No check found a violation, but some checks could not be completed."
         }
         (None, _) => "These runs do not show whether the replicas are consistent.",
-        (Some(false), _) if context.is_part_of_sweep => {
+        (Some(false), _) if has_several_systems => {
             "At least one of the systems violates its guarantees."
         }
         (Some(false), _) => "The cluster violates its guarantees.",
@@ -153,33 +198,11 @@ fn consistency_conclusion(
     verdict: &ConsistencyVerdict,
 ) -> Option<Conclusion> {
     let lesson = consistency_lesson(context, verdict);
-    let reasons = [Some(verdict.prose.clone()), coverage_gaps_note(context)];
+    let reasons = [
+        Some(verdict.prose.clone()),
+        coverage_gaps_note(context.subject_only()),
+    ];
     Conclusion::new(context, &[], lesson.to_owned(), reasons)
-}
-
-/// Describes a change in throughput as a predicate: `lowers throughput by 31 %`.
-pub(super) fn throughput_change(comparison: Difference) -> String {
-    let percent = percent_off(comparison.ratio.value);
-    let verb = if comparison.ratio.value < 1.0 {
-        "lowers"
-    } else {
-        "raises"
-    };
-    match comparison.change() {
-        Change::Inconclusive(range) => format!(
-            "changes throughput by an estimated {} % (inconclusive, 95 % CI {})",
-            signed_percent(comparison.ratio.value),
-            range.as_changes()
-        ),
-        Change::Small(range) | Change::Negligible(range) => format!(
-            "{} (95 % CI {})",
-            phrases::makes_no_significant_difference("throughput"),
-            range.as_changes()
-        ),
-        Change::Untested | Change::Significant(_) => {
-            format!("{verb} throughput by {percent} %")
-        }
-    }
 }
 
 /// Says where, under which load and by how much a change moves the throughput of `group`.
@@ -189,7 +212,7 @@ fn effect(
     change: &str,
     comparison: Difference,
 ) -> String {
-    let effect = throughput_change(comparison);
+    let effect = MetricChange::from(comparison).predicate();
     let set_up = match group.config() {
         row if row.cpus().is_some() => {
             format!("With {} and", phrases::setting(Setting::Cpus, row))
@@ -288,7 +311,7 @@ fn effect_for_abstract(
     let untested = phrases::caveat_clause(&[comparison]);
     format!(
         "With {load}, {change} {}{untested}.",
-        throughput_change(comparison)
+        MetricChange::from(comparison).predicate()
     )
 }
 

@@ -41,6 +41,12 @@ pub(super) fn main_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>
     chat_first(context, groups)
 }
 
+/// Returns the main open loop of the workload `chat`, which is the assignment's own.
+pub(super) fn chat<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
+    let mut groups = main_groups(context).into_iter();
+    groups.find(|group| group.is_open() && group.config().workload == "chat")
+}
+
 /// Gives the response times of a load.
 pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let mut label = vec![group.config().workload.clone(), mix(context, group)];

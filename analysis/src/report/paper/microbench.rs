@@ -3,7 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::{GENERATED_HEADER, float, paragraph};
+use super::floats::float;
+use super::latex::paragraph;
+use super::tex_file;
 use crate::AnalysisError;
 use crate::input::criterion::{self, is_criterion};
 use crate::input::locate::unreadable;
@@ -41,12 +43,6 @@ pub(super) fn advice(main: &Path) -> String {
 /// add any group.
 pub(super) fn files(directory: &Path) -> Result<Vec<(String, Vec<u8>)>, AnalysisError> {
     let (document, _) = compose(&criterion::read(directory, None)?, None);
-    let tex = |name: &str, text: String| {
-        (
-            format!("{name}.tex"),
-            format!("{GENERATED_HEADER}{text}").into_bytes(),
-        )
-    };
     let sentences: Vec<_> = document.summary().sentences().map(Text::terminal).collect();
     let section = format!(
         "{} Table~\\ref{{tab:parts}} lists the fastest and the slowest benchmark of each group.\n\n{}",
@@ -56,7 +52,7 @@ pub(super) fn files(directory: &Path) -> Result<Vec<(String, Vec<u8>)>, Analysis
             .map(Table::latex_on_wide_page)
             .unwrap_or_default()
     );
-    let mut files = vec![tex("parts", section)];
+    let mut files = vec![tex_file("parts", &section)];
     for group in &document.sections {
         let is_in_group = |name: &str| name.split('_').next() == Some(&group.anchor);
         let mut figures = document.figures();
@@ -70,7 +66,10 @@ pub(super) fn files(directory: &Path) -> Result<Vec<(String, Vec<u8>)>, Analysis
             .into_iter()
             .find(|table| table.name == group.anchor)
             .map(|table| table.brief().latex_on_wide_page());
-        files.push(tex(&group.anchor, floats + &table.unwrap_or_default()));
+        files.push(tex_file(
+            &group.anchor,
+            &(floats + &table.unwrap_or_default()),
+        ));
         files.extend(
             figures
                 .iter()

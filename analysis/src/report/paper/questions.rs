@@ -1,6 +1,12 @@
 //! Chooses the answer, the figures and the tables of each question of the paper.
 
-use super::{conclusions, conditions, latency, replicas, saturation, speed, typical_chat};
+use telegraft_formats::settings::Setting;
+
+use super::experiments::PartReport;
+use super::experiments::subsection::Experiment;
+use super::floats::{Floats, named, numbered_figures};
+use super::latex::{self, list};
+use super::{Results, conclusions, conditions, latency, replicas, saturation, speed, typical_chat};
 use crate::groups::group::Group;
 use crate::input::data::Data;
 use crate::input::system::Subject;
@@ -23,52 +29,75 @@ const NO_STRESS: &str =
 
 const ONLY_AUDITS: &str = "No stress run was made, and an audit checks only the final state.";
 
+const NO_ANSWER: &str = "*These results do not answer this question.*";
+
+const NO_EXPERIMENT: &str = "No experiment of this report addresses this question.";
+
 const TOTAL_ORDER: &str =
     "The checker found a total order of the messages that is consistent with every response.";
 
 const NO_ADDED_DELAYS: &str = "These results include no run with a slower network or disk.";
 
 /// The paper's section on one research question.
-#[derive(Default)]
 pub(super) struct PaperSection {
     /// The prefix of its file names.
     pub(super) name: &'static str,
-    /// The paragraphs of the answer; none if the results have no answer.
+    /// The paragraphs of the answer; none if the section has no results of its own.
     pub(super) answer: Vec<Text>,
     /// Says what the results lack for a whole answer.
-    pub(super) missing_evidence: Option<&'static str>,
+    missing_evidence: Option<&'static str>,
     /// The findings that follow the answer as a list.
-    pub(super) details: Vec<Text>,
-    pub(super) figures: Vec<Figure>,
-    /// A run with faults over time, for each system. They follow the other figures.
-    pub(super) timelines: Vec<Figure>,
-    pub(super) tables: Vec<Table>,
-    /// The names of omitted tables. Their labels refer to the first table.
-    pub(super) replaced_tables: Vec<String>,
-    /// The names of tables without a value. Their labels refer to the last table.
-    pub(super) blank_tables: Vec<String>,
-    /// The macro that tells `main.tex` that there is an answer. The five main questions are there
-    /// in any case.
+    details: Vec<Text>,
+    pub(super) floats: Floats,
+    /// The macro that tells `main.tex` that the results bear on the question.
     pub(super) switch: Option<&'static str>,
+    /// Whether an experiment with a subsection of its own bears on the question.
+    is_related: fn(&Context<'_>) -> bool,
 }
 
 impl PaperSection {
-    /// Typesets the tables. Drops the blank ones, and the floats of a section without an answer.
-    pub(super) fn finish(&mut self) {
-        if self.answer.is_empty() {
-            self.figures.clear();
-            self.timelines.clear();
-            self.tables.clear();
+    fn new(
+        name: &'static str,
+        answer: Vec<Text>,
+        figures: Vec<Figure>,
+        tables: Vec<Table>,
+    ) -> Self {
+        PaperSection {
+            name,
+            answer,
+            missing_evidence: None,
+            details: Vec::new(),
+            floats: Floats::new(numbered_figures(name, figures), tables),
+            switch: None,
+            is_related: |_| false,
         }
-        self.tables.retain(|table| !table.is_empty());
-        self.tables.iter_mut().for_each(typeset);
-        let blank = self.tables.extract_if(.., |table| table.is_blank());
-        self.blank_tables.extend(blank.map(|table| table.name));
+    }
+
+    pub(super) fn related<'e, 'r>(
+        &self,
+        experiments: &'e [Experiment<'r>],
+    ) -> Vec<&'e Experiment<'r>> {
+        let all = experiments.iter();
+        all.filter(|experiment| (self.is_related)(experiment.context()))
+            .collect()
+    }
+
+    /// Whether this is one of the five main questions, and the exam would add its answer.
+    pub(super) fn lacks_results(&self, subject: &Subject, experiments: &[Experiment<'_>]) -> bool {
+        if self.switch.is_some() || self.command(subject).is_none() {
+            return false;
+        }
+        if self.name == "consistency" {
+            return self.missing_evidence.is_some();
+        }
+        let related = self.related(experiments).into_iter();
+        let mut groups = related.flat_map(|experiment| &experiment.context().groups);
+        self.answer.is_empty() && groups.all(|group| group.included_runs.is_empty())
     }
 
     /// Returns the command that measures the answer. Returns `None` if no command does so for
     /// this subject.
-    pub(super) fn command(&self, subject: &Subject) -> Option<&'static str> {
+    fn command(&self, subject: &Subject) -> Option<&'static str> {
         match subject {
             Subject::Telegraft => Some("telegraft bench exam"),
             _ if self.name == "actors" => None,
@@ -76,41 +105,90 @@ impl PaperSection {
             Subject::Peer(_) => None,
         }
     }
+
+    /// Returns the answer, or else refers to the experiments that bear on the question.
+    pub(super) fn answer_latex(&self, data: &Data, experiments: &[Experiment<'_>]) -> String {
+        // An author with experiments of their own did not mean to run the exam.
+        let command = self.command(&data.subject);
+        let command = command.filter(|_| experiments.is_empty());
+        if self.answer.is_empty() {
+            let related = self.related(experiments).into_iter();
+            let references: Vec<String> = related.map(Experiment::reference).collect();
+            return match named("Section", &references) {
+                Some(sections) => format!("The results on this question are in {sections}.\n\n"),
+                None if experiments.is_empty() => with_advice(NO_ANSWER, command, data),
+                None => with_advice(NO_EXPERIMENT, command, data),
+            };
+        }
+        let text: String = self.answer.iter().map(latex::paragraph).collect();
+        let missing = self.missing_evidence;
+        format!(
+            "{}{}{}\n{}{}",
+            missing.map_or(String::new(), |text| with_advice(text, command, data)),
+            text.trim_end(),
+            self.floats.references(),
+            list(&self.details),
+            self.floats.caveats()
+        )
+    }
 }
 
-/// Returns the sections in their order. `all_systems` has the results of every system, and
-/// `context` only the subject's.
-pub(super) fn sections(
-    context: &Context<'_>,
-    summary: &Summary,
-    document: &Document,
-    all_systems: &Context<'_>,
-    versions: Option<&Versions<'_, '_>>,
-) -> [PaperSection; 9] {
-    [
+fn with_advice(missing_evidence: &str, command: Option<&str>, data: &Data) -> String {
+    latex::paragraph(&Text::parse(&match command {
+        Some(_) if data.has_failed_runs() => format!(
+            "{missing_evidence} The experiment was either not planned, or is among the failed runs (see the threats to validity)."
+        ),
+        Some(command) => format!("{missing_evidence} `{command}` measures this."),
+        None => missing_evidence.to_owned(),
+    }))
+}
+
+/// Returns the sections in their order. One without an answer has no floats.
+pub(super) fn sections(results: &Results<'_>, experiments: &[Experiment<'_>]) -> Vec<PaperSection> {
+    let versions = results.versions.as_ref();
+    let mut sections = on_measurements(results.questions, !experiments.is_empty());
+    sections.insert(1, consistency_section(results, experiments));
+    sections.push(versions_section(results.all_systems, versions));
+    sections.push(systems_section(results, versions));
+    for section in &mut sections {
+        if section.answer.is_empty() {
+            section.floats = Floats::default();
+        }
+    }
+    sections
+}
+
+/// Returns the sections that only the measurements of `report` decide. With `has_experiments`, they
+/// do not say what the paper lacks, because an experiment may have it.
+pub(super) fn on_measurements(report: &PartReport<'_>, has_experiments: bool) -> Vec<PaperSection> {
+    let PartReport {
+        context,
+        summary,
+        document,
+        ..
+    } = report;
+    let mut sections = vec![
         actors_section(context, document),
-        consistency_section(context, summary, document),
-        throughput_section(context, summary, document),
-        latency_section(context, document, all_systems),
+        throughput_section(report, has_experiments),
+        latency_section(report, has_experiments),
         placement_section(context),
         elections_section(context, document),
         replicas_section(context, summary, document),
-        versions_section(all_systems, versions),
-        systems_section(context, all_systems, versions),
-    ]
+    ];
+    for section in &mut sections {
+        section.floats.add_all_parts(document);
+    }
+    sections
 }
 
-pub(super) fn typeset(table: &mut Table) {
-    // The method has the workloads and the machine.
-    table.conditions.clear();
-    table.caption = table.caption.typeset();
-    table.notes = table.notes.iter().map(Text::typeset).collect();
-    if let Some(at) = table.position("transport") {
-        table.columns[at] = table.columns[at]
-            .clone()
-            .labelled(&[("http", "HTTP"), ("websocket", "WebSocket")]);
-    }
-    *table = table.for_readers();
+pub(super) fn is_on_actors(context: &Context<'_>) -> bool {
+    let settings = [Setting::Batch, Setting::Mailbox, Setting::MailboxSize];
+    let mut varied = context.varied.iter();
+    varied.any(|varied| settings.contains(&varied.setting))
+}
+
+pub(super) fn is_on_replicas(context: &Context<'_>) -> bool {
+    !context.curves_of(Setting::Replicas).is_empty()
 }
 
 /// Returns the report's first plot whose name begins with `name`.
@@ -133,20 +211,24 @@ fn actors_section(context: &Context<'_>, document: &Document) -> PaperSection {
     if !table.is_empty() {
         answer.extend(overload_sentence(context));
     }
+    let figures = present([figure(document, "actors")]);
     PaperSection {
-        name: "actors",
-        answer,
-        figures: present([figure(document, "actors")]),
-        tables: vec![table],
-        ..PaperSection::default()
+        is_related: is_on_actors,
+        ..PaperSection::new("actors", answer, figures, vec![table])
     }
 }
 
-fn consistency_section(
-    context: &Context<'_>,
-    summary: &Summary,
-    document: &Document,
-) -> PaperSection {
+/// The text covers all that the paper presents. The table of lags has only its first part.
+fn consistency_section(results: &Results<'_>, experiments: &[Experiment<'_>]) -> PaperSection {
+    let context = results.presented.context.subject_only();
+    let PartReport {
+        summary, document, ..
+    } = results.presented;
+    let first_part = match experiments.first() {
+        Some(first) if first.report.directories[0] == 0 => first.report,
+        Some(first) if results.questions.directories.is_empty() => first.report,
+        _ => results.questions,
+    };
     let runs = &context.data.stress;
     let outage = stress::longest_outage(runs)
         .map(|time| format!("Writes were unavailable for up to {time}."));
@@ -179,46 +261,45 @@ fn consistency_section(
         .filter(|table| table.rows.len() > 1);
     let [situations, stress_table] =
         [situations, stress_table].map(|table| table.map(without_constant_names));
-    let lags = table(document, TableId::Consistency)
+    let lags = table(&first_part.document, TableId::Consistency)
         .filter(|table| table.position("lag_max_entries").is_some());
     let is_unanswered = !conclusions::has_faults(context) && summary.consistent != Some(false);
     let verdict = paragraph(present([Some(summary.verdict.clone()), order]));
-    let audit_caveat = if context.is_users_experiment() {
-        ONLY_AUDITS
-    } else {
+    let audit_caveat = if experiments.is_empty() {
         NO_STRESS
+    } else {
+        ONLY_AUDITS
     };
     let gaps = paragraph(stress::gaps_in_sentences(context));
+    let answer = [verdict, joined(evidence), joined(secondary_findings), gaps].concat();
+    let figures = present([figure(document, "stress-")]);
+    let tables = present([situations, stress_table.or(lags)]);
     PaperSection {
-        name: "consistency",
-        answer: [verdict, joined(evidence), joined(secondary_findings), gaps].concat(),
-        missing_evidence: if is_unanswered {
-            Some(audit_caveat)
-        } else {
-            None
-        },
+        missing_evidence: is_unanswered.then_some(audit_caveat),
         details: results::situations::findings(context),
-        figures: present([figure(document, "stress-")]),
-        tables: present([situations, stress_table.or(lags)]),
-        ..PaperSection::default()
+        ..PaperSection::new("consistency", answer, figures, tables)
     }
 }
 
-fn throughput_section(
-    context: &Context<'_>,
-    summary: &Summary,
-    document: &Document,
-) -> PaperSection {
+/// Returns the table of the summary, with the facts that are about its rows.
+pub(super) fn summary_table(report: &PartReport<'_>) -> Option<Table> {
+    // Gaps appear in the consistency section, and hints in the latency section. Notes advise the user.
+    let mut facts = summary::facts(&report.context, &report.summary.rows);
+    facts.retain(|fact| !matches!(fact.label, Label::Gaps | Label::Hints | Label::Notes));
+    let caption = Text::plain(join_non_empty(facts.iter().map(Fact::sentence), " "));
+    table(&report.document, TableId::Summary).map(|table| Table { caption, ..table })
+}
+
+fn throughput_section(report: &PartReport<'_>, has_experiments: bool) -> PaperSection {
+    let PartReport {
+        context,
+        summary,
+        document,
+        ..
+    } = report;
     let (mut overview, in_overview) = match table(document, TableId::Transports) {
         Some(table) => (Some(table), transports::with_ceilings(context)),
-        None => {
-            // Gaps appear in the consistency section, and hints in the latency section. Notes advise the user.
-            let mut facts = summary::facts(context, &summary.rows);
-            facts.retain(|fact| !matches!(fact.label, Label::Gaps | Label::Hints | Label::Notes));
-            let caption = Text::plain(join_non_empty(facts.iter().map(Fact::sentence), " "));
-            let rows = table(document, TableId::Summary).map(|table| Table { caption, ..table });
-            (rows, summary::groups(context))
-        }
+        None => (summary_table(report), summary::groups(context)),
     };
     let mut throughput = speed::table(context, &in_overview);
     // An empty table would only have repeated the overview, which takes over its caveats.
@@ -232,7 +313,8 @@ fn throughput_section(
         secondary_findings.extend(summary.answers_to(question).map(str::to_owned));
     }
     let rates = speed::answer(context);
-    let saturation = if rates.is_empty() {
+    let is_untested = has_experiments && sweep_figures::client_curves(context).is_empty();
+    let saturation = if rates.is_empty() || is_untested {
         Vec::new()
     } else {
         saturation::answer(context)
@@ -247,22 +329,21 @@ fn throughput_section(
     figures.extend(figure(document, "capacity"));
     let capacity = table(document, TableId::Capacity);
     let grid = table(document, TableId::Sweep);
+    let answer = [rates, saturation, secondary_findings].map(paragraph);
+    let tables = with_ack_caveat(context, present([capacity, throughput, overview, grid]));
     PaperSection {
-        name: "speed",
-        answer: [rates, saturation, secondary_findings]
-            .map(paragraph)
-            .concat(),
-        figures,
-        tables: with_ack_caveat(context, present([capacity, throughput, overview, grid])),
-        ..PaperSection::default()
+        is_related: |_| true,
+        ..PaperSection::new("speed", answer.concat(), figures, tables)
     }
 }
 
-fn latency_section(
-    context: &Context<'_>,
-    document: &Document,
-    all_systems: &Context<'_>,
-) -> PaperSection {
+fn latency_section(report: &PartReport<'_>, has_experiments: bool) -> PaperSection {
+    let PartReport {
+        context,
+        document,
+        all_systems,
+        ..
+    } = report;
     let loads = latency::main_groups(context);
     let sentence = |group: &&Group<'_>| latency::sentence(context, group);
     let mut times = present([results::latency::deliveries(context)]);
@@ -297,26 +378,19 @@ fn latency_section(
         Some(latency::table(context)),
         lower_bounds.or(intervals),
     ]);
-    let experiment = if context.is_part_of_sweep {
-        all_systems
-    } else {
-        context
+    tables.extend(faults::for_paper(context));
+    tables.push(results::growth::durations::table(context).brief());
+    let answer = [times, hints, delays, outage].map(paragraph).concat();
+    let figures = present([plot, floor::round_trip_figure(context)]);
+    let mut section = PaperSection {
+        missing_evidence: (!has_delays && !has_experiments).then_some(NO_ADDED_DELAYS),
+        is_related: |_| true,
+        ..PaperSection::new("latency", answer, figures, tables)
     };
-    tables.extend(faults::for_paper(experiment));
-    tables.push(results::growth::durations::table(experiment).brief());
-    PaperSection {
-        name: "latency",
-        missing_evidence: if has_delays {
-            None
-        } else {
-            Some(NO_ADDED_DELAYS)
-        },
-        answer: [times, hints, delays, outage].map(paragraph).concat(),
-        figures: present([plot, floor::round_trip_figure(context)]),
-        timelines: over_time::main_fault_timelines(experiment),
-        tables,
-        ..PaperSection::default()
-    }
+    // Timelines have names of their own, so that they shift no other figure's number.
+    let timelines = numbered_figures("timeline", over_time::main_fault_timelines(context));
+    section.floats.figures.extend(timelines);
+    section
 }
 
 fn placement_section(context: &Context<'_>) -> PaperSection {
@@ -325,28 +399,32 @@ fn placement_section(context: &Context<'_>) -> PaperSection {
         let groups = places::groups(context);
         answers.extend(latency::cpu_limit_note(&groups));
     }
+    let answer = answers.into_iter().map(Text::plain).collect();
+    let table = places::table_with(context, english::site_name).brief();
     PaperSection {
-        name: "places",
-        answer: answers.into_iter().map(Text::plain).collect(),
-        tables: vec![places::table_with(context, english::site_name).brief()],
         switch: Some("HasPlaces"),
-        ..PaperSection::default()
+        is_related: |context| !places::table(context).is_empty(),
+        ..PaperSection::new("places", answer, Vec::new(), vec![table])
     }
 }
 
 fn elections_section(context: &Context<'_>, document: &Document) -> PaperSection {
+    let answer = paragraph(present([
+        elections::answer(context),
+        elections::term_counts(context),
+        elections::contrast_with_failover(context),
+    ]));
+    let figures = present([figure(document, "elections")]);
+    let tables = present([elections_table(document)]);
     PaperSection {
-        name: "elections",
-        answer: paragraph(present([
-            elections::answer(context),
-            elections::term_counts(context),
-            elections::contrast_with_failover(context),
-        ])),
-        figures: present([figure(document, "elections")]),
-        tables: present([table(document, TableId::Elections).map(without_redundant_p99)]),
         switch: Some("HasElections"),
-        ..PaperSection::default()
+        is_related: |context| context.groups.iter().any(Group::has_elections),
+        ..PaperSection::new("elections", answer, figures, tables)
     }
+}
+
+pub(super) fn elections_table(document: &Document) -> Option<Table> {
+    table(document, TableId::Elections).map(without_redundant_p99)
 }
 
 fn replicas_section(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
@@ -367,9 +445,8 @@ fn replicas_section(context: &Context<'_>, summary: &Summary, document: &Documen
     let steps = steps.or_else(|| table(document, TableId::Replicas));
     let mut answer = paragraph(sentences);
     let mut tables = Vec::new();
-    // The answer then compares a metric that the steps lack, such as the outage. A sweep has its
-    // effects in the conclusions.
-    if topics::are_replicas_a_setting(context) && !context.is_sweep() {
+    // The answer then compares a metric that the steps lack, such as the outage.
+    if topics::are_replicas_a_setting(context) {
         tables.extend(table(document, TableId::Effects));
     }
     tables.extend(steps);
@@ -377,12 +454,15 @@ fn replicas_section(context: &Context<'_>, summary: &Summary, document: &Documen
         answer.extend(paragraph(typical_chat::answer(context, &sizes)));
         tables.push(typical_chat::table(context, &sizes));
     }
+    let figures = present(plots.map(|name| figure(document, name)));
     PaperSection {
-        name: "replicas",
-        answer,
-        figures: present(plots.map(|name| figure(document, name))),
-        tables: with_ack_caveat(context, tables),
-        ..PaperSection::default()
+        is_related: is_on_replicas,
+        ..PaperSection::new(
+            "replicas",
+            answer,
+            figures,
+            with_ack_caveat(context, tables),
+        )
     }
 }
 
@@ -395,21 +475,18 @@ fn versions_section(
         sentences.extend(latency::cpu_limit_note(&compared.groups()));
         [sentences, other_program_verdicts(all_systems, versions)]
     });
+    let answer = paragraphs.unwrap_or_default().map(paragraph).concat();
+    let figures = present([versions.map(Versions::figure)]);
+    let tables = present([versions.map(Versions::table)]);
     PaperSection {
-        name: "versions",
-        answer: paragraphs.unwrap_or_default().map(paragraph).concat(),
-        figures: present([versions.map(Versions::figure)]),
-        tables: present([versions.map(Versions::table)]),
         switch: Some("HasVersions"),
-        ..PaperSection::default()
+        ..PaperSection::new("versions", answer, figures, tables)
     }
 }
 
-fn systems_section(
-    context: &Context<'_>,
-    all_systems: &Context<'_>,
-    versions: Option<&Versions<'_, '_>>,
-) -> PaperSection {
+fn systems_section(results: &Results<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSection {
+    let all_systems = results.all_systems;
+    let is_sweep_of_systems = results.whole.is_part_of_sweep;
     // The section "Before and after" has the throughput of the versions.
     let is_other_system = |group: &Group<'_>| {
         let name = group.config().system.as_str();
@@ -423,15 +500,15 @@ fn systems_section(
     };
     let outages = failover::comparison(all_systems);
     let mut tables = Vec::new();
-    // In a sweep of systems, the section on latency has this table.
-    if outages.is_some() && !context.is_part_of_sweep {
+    // In a sweep of systems, its subsection has this table.
+    if outages.is_some() && !is_sweep_of_systems {
         let mut table = faults::shortened(&faults::faults_table(all_systems));
         table.own_title = Some("Outage and recovery by system".to_owned());
         tables.push(table);
     }
     let mut sentences = present([rates, outages]);
     // In a sweep of systems, the method names the versions.
-    if !sentences.is_empty() && !context.is_part_of_sweep {
+    if !sentences.is_empty() && !is_sweep_of_systems {
         sentences.extend(systems::versions_sentence(
             &all_systems.select(is_other_system),
         ));
@@ -440,11 +517,8 @@ fn systems_section(
         sentences.extend(other_program_verdicts(all_systems, None));
     }
     PaperSection {
-        name: "systems",
-        answer: paragraph(sentences),
-        tables,
         switch: Some("HasSystems"),
-        ..PaperSection::default()
+        ..PaperSection::new("systems", paragraph(sentences), Vec::new(), tables)
     }
 }
 

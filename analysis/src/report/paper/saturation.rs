@@ -1,6 +1,5 @@
 //! Answers the paper's hypothesis that throughput saturates as the clients of a closed loop grow.
 
-use super::conclusions::throughput_change;
 use super::latency::cpu_limit_note;
 use super::speed::{clients, median};
 use crate::groups::group::Group;
@@ -11,6 +10,7 @@ use crate::number::count;
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE};
+use crate::report::wording::effects::change::MetricChange;
 use crate::report::wording::phrases::{self, main_op};
 
 const NOT_TESTED: &str =
@@ -97,7 +97,7 @@ impl<'c, 'a> Step<'c, 'a> {
             count(self.from.config().clients as u64),
             clients(self.to),
             self.to.config().workload,
-            throughput_change(self.throughput),
+            MetricChange::from(self.throughput).predicate(),
             phrases::basis(self.throughput),
             phrases::caveat_clause(&[self.throughput])
         )

@@ -7,7 +7,7 @@ use super::answers::Question;
 use super::results::{elections, places, sweep};
 use super::summary::{self, Summary};
 use super::topics::{self, Headline};
-use super::warnings;
+use super::{finding, warnings};
 use crate::groups::group::Group;
 use crate::input::stress::StressOutcome;
 use crate::input::system::is_default;
@@ -18,6 +18,9 @@ use crate::report::wording::phrases::pluralize;
 
 /// A headline names up to this many workloads or systems. Above that, it counts them.
 const MAX_NAMES: usize = 3;
+
+/// More findings are harder to read than the table of effects above them.
+const MAX_FINDINGS: usize = 3;
 
 /// Says what was measured: `1, 3 and 5 replicas under chat`.
 pub(super) fn headline(context: &Context<'_>) -> Option<String> {
@@ -109,11 +112,7 @@ pub(super) fn blocks(
             lead.blocks.extend(tables);
         }
     }
-    let links: Vec<Link> = topics::headlines(context)
-        .into_iter()
-        .filter(|headline| headline.answer.question != Question::Limit)
-        .map(|headline| link_to_section(headline, sections))
-        .collect();
+    let links = links(context, sections);
     if !links.is_empty() {
         lead.blocks.push(Block::Links(links));
     }
@@ -124,14 +123,37 @@ fn is_stress_table(block: &Block) -> bool {
     matches!(block, Block::Table(table) if table.id() == Some(TableId::StressRuns))
 }
 
-fn link_to_section(headline: Headline, sections: &[Section]) -> Link {
+/// Returns the findings and the other answers. A sweep has no main configuration, so its topics have
+/// no answers of their own.
+fn links(context: &Context<'_>, sections: &[Section]) -> Vec<Link> {
+    let mut findings = finding::beyond_answers(context);
+    if findings.len() > MAX_FINDINGS {
+        findings.clear();
+    }
+    let mut answers: Vec<(&str, String)> = findings
+        .iter()
+        .map(|finding| (finding.anchor, finding.text()))
+        .collect();
+    if !context.is_sweep() {
+        for Headline { anchor, answer } in topics::headlines(context) {
+            let is_stated = findings.iter().any(|finding| finding.anchor == anchor);
+            if answer.question != Question::Limit && !is_stated {
+                answers.push((anchor, answer.text));
+            }
+        }
+    }
+    let link = |(anchor, text)| link_to_section(anchor, text, sections);
+    answers.into_iter().map(link).collect()
+}
+
+fn link_to_section(anchor: &str, text: String, sections: &[Section]) -> Link {
     let section = sections
         .iter()
-        .find(|section| section.anchor == headline.anchor)
+        .find(|section| section.anchor == anchor)
         .expect("each answer is that of a topic");
     Link {
         section: (section.anchor.clone(), section.title.clone()),
-        text: Text::plain(headline.answer.text),
+        text: Text::plain(text),
     }
 }
 

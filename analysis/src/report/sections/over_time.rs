@@ -11,7 +11,7 @@ use crate::groups::group::Group;
 use crate::input::cluster::LagSample;
 use crate::input::drawn_runs::median_trial;
 use crate::input::run::Run;
-use crate::lists::{present, text_if};
+use crate::lists::{distinct, present, text_if};
 use crate::plots::timeline::{Quantity, TimelinePlot};
 use crate::plots::{self, Colour, Heading, MAX_LINES};
 use crate::report::document::{Figure, Text};
@@ -73,6 +73,17 @@ pub(crate) fn main_fault_timelines(context: &Context<'_>) -> Vec<Figure> {
     // A replica that joins hits no other one, so its run has no outage.
     others.extend(context.select(|group| group.has_faults() && !group.is_stress()));
     present([others.into_iter().find_map(typical)])
+}
+
+/// Plots a trial of each configuration with faults, beginning with the [`main_fault_timelines`].
+pub(crate) fn all_fault_timelines(context: &Context<'_>) -> Vec<Figure> {
+    let mut groups = failover::main_groups(context).unwrap_or_default();
+    groups.extend(failover::with_faults(context).concat());
+    groups.extend(context.select(|group| group.has_faults() && !group.is_stress()));
+    let groups = distinct(groups).into_iter();
+    groups
+        .filter_map(|group| typical_timeline(context, group))
+        .collect()
 }
 
 /// Plots the trial with the median outage. If its seconds are unknown, plots the first valid trial

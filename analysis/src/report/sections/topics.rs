@@ -314,27 +314,8 @@ impl Headline {
     }
 }
 
-/// Returns the answers that readers see in a summary. A sweep gets one only if it varies a single
-/// setting. Otherwise it has just its tables.
-pub(super) fn headlines(context: &Context<'_>) -> Vec<Headline> {
-    if !context.is_sweep() {
-        return all_headlines(context);
-    }
-    let headlines = context.swept().filter_map(|varied| {
-        let (anchor, question) = match varied.setting {
-            Setting::Replicas => ("replicas", Question::Replicas),
-            Setting::System => ("systems", Question::Systems),
-            _ => ("settings", Question::Sweep),
-        };
-        let text = sweep::effects::finding(context, varied.setting)?;
-        let answer = Answer { question, text };
-        Some(Headline { anchor, answer })
-    });
-    headlines.collect()
-}
-
 /// Returns the answers of all topics, the most important one first.
-fn all_headlines(context: &Context<'_>) -> Vec<Headline> {
+pub(super) fn headlines(context: &Context<'_>) -> Vec<Headline> {
     let mut all = Vec::new();
     for (&Topic { anchor, .. }, answers) in TOPICS.iter().zip(answers_by_topic(context)) {
         let answers = answers
@@ -350,7 +331,7 @@ fn all_headlines(context: &Context<'_>) -> Vec<Headline> {
 /// several are joined.
 pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
     let mut answers: Vec<Answer> = Vec::new();
-    for Headline { answer, .. } in all_headlines(context) {
+    for Headline { answer, .. } in headlines(context) {
         let earlier = answers
             .iter_mut()
             .find(|earlier| earlier.question == answer.question);

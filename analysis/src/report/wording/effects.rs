@@ -3,10 +3,13 @@
 //! Each row compares two configurations that differ in one setting, and names them. Effects are
 //! never averaged over several pairs.
 
-use super::{cells, phrases};
+pub(crate) mod change;
+
+use self::change::{MetricChange, Values};
+use super::cells;
 use crate::groups::pairing::Change;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
-use crate::number::{MIN_RATIO_AS_FACTOR, Number, percent_off, times};
+use crate::number::Number;
 use crate::report::document::{Cell, Column, Doubt, MARK, Table, TableId, Text};
 use crate::stats::{self, Estimate, LogMean, any_is_significant};
 use strum::VariantArray;
@@ -106,6 +109,18 @@ impl Verdict {
         match self {
             Verdict::Small => stats::Verdict::NoDifferenceSeen.to_string(),
             _ => self.to_string(),
+        }
+    }
+}
+
+impl From<Change> for Verdict {
+    fn from(change: Change) -> Self {
+        match change {
+            Change::Significant(_) => Verdict::Significant,
+            Change::Inconclusive(_) => Verdict::Inconclusive,
+            Change::Small(_) => Verdict::Small,
+            Change::Negligible(_) => Verdict::Negligible,
+            Change::Untested => Verdict::Untested,
         }
     }
 }
@@ -249,11 +264,26 @@ impl Comparison {
         }
     }
 
-    fn is_quotable(&self) -> bool {
+    /// Returns the change with both values. Its verdict is that of a single test.
+    pub(crate) fn change(&self, unit: &'static str) -> MetricChange {
+        MetricChange {
+            metric: self.curve.metric.clone(),
+            ratio: self.ratio.estimate(),
+            verdict: self.ratio.change().into(),
+            values: Some(Values {
+                before: self.curve.value(self.from),
+                after: self.curve.value(self.to),
+                unit,
+                differ_from_ratio: !self.is_quotient_of_rows(),
+            }),
+        }
+    }
+
+    pub(crate) fn is_quotable(&self) -> bool {
         !self.is_intermediate && !self.ratio.is_withheld
     }
 
-    pub(crate) fn is_quotient_of_rows(&self) -> bool {
+    fn is_quotient_of_rows(&self) -> bool {
         let quotient = self.curve.value(self.to) / self.curve.value(self.from);
         (self.ratio.estimate().value / quotient - 1.0).abs() < QUOTIENT_TOLERANCE
     }
@@ -267,17 +297,21 @@ fn judge(all: &[Comparison]) -> Vec<(&Comparison, Verdict)> {
         let has_effect = any_is_significant(p_values.collect(), same_setting.len());
         for row in grouped_by(same_setting, |row| row.curve.metric.clone()).concat() {
             let verdict = match row.ratio.change() {
-                Change::Significant(_) if has_effect => Verdict::Significant,
-                Change::Significant(_) => Verdict::Borderline,
-                Change::Inconclusive(_) => Verdict::Inconclusive,
-                Change::Small(_) => Verdict::Small,
-                Change::Negligible(_) => Verdict::Negligible,
-                Change::Untested => Verdict::Untested,
+                Change::Significant(_) if !has_effect => Verdict::Borderline,
+                change => change.into(),
             };
             judged.push((row, verdict));
         }
     }
     judged
+}
+
+/// Returns the verdict that the table of `all` comparisons gives one of them.
+pub(crate) fn verdict_at(all: &[Comparison], index: usize) -> Verdict {
+    let mut judged = judge(all).into_iter();
+    let found = judged.find(|(row, _)| std::ptr::eq(*row, &all[index]));
+    let (_, verdict) = found.expect("every comparison is judged");
+    verdict
 }
 
 /// Returns the table for pages and files.
@@ -420,31 +454,19 @@ pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
         label,
         ..
     } = &row.curve;
-    let ratio = row.ratio.estimate().value;
-    let effect = match verdict {
-        Verdict::Borderline | Verdict::Inconclusive => {
-            format!("has an inconclusive effect on {metric}")
-        }
-        Verdict::Small | Verdict::Negligible => phrases::makes_no_significant_difference(metric),
-        _ if ratio >= MIN_RATIO_AS_FACTOR => format!("raises {metric} {}×", times(ratio)),
-        _ if ratio >= 1.0 => format!("raises {metric} by {} %", percent_off(ratio)),
-        _ => format!("lowers {metric} by {} %", percent_off(ratio)),
+    let change = MetricChange {
+        metric: metric.clone(),
+        ratio: row.ratio.estimate(),
+        verdict,
+        values: None,
     };
+    let effect = change.predicate();
     let untested = text_if(verdict == Verdict::Untested, "too few trials for a CI");
     let remarks = join_non_empty([label.clone(), untested], "; ");
     let remarks = text_if(!remarks.is_empty(), format!(" ({remarks})"));
     let [from, to] = row.labels();
-    if_short(format!(
-        "Changing {setting} from {from} to {to} {effect}{remarks}."
-    ))
-}
-
-/// Returns a finding, unless it is too long.
-pub(crate) fn if_short(finding: String) -> Option<String> {
-    if finding.split_whitespace().count() > MAX_WORDS {
-        return None;
-    }
-    Some(finding)
+    let finding = format!("Changing {setting} from {from} to {to} {effect}{remarks}.");
+    (finding.split_whitespace().count() <= MAX_WORDS).then_some(finding)
 }
 
 /// Returns the table whose [`table_reference`] an answer is.

@@ -124,12 +124,14 @@ fn judge<'c, 'a>(context: &Context<'_>, group: &'c Group<'a>) -> Option<SloVerdi
 /// warning explains the term, and names the misses.
 pub(crate) fn warning(context: &Context<'_>, audience: Audience) -> Option<String> {
     let mut missed = verdicts(context);
-    missed.retain(|verdict| !verdict.misses.is_empty());
+    // A search looks for the rates that miss its SLO, and judges each probe alone.
+    let is_benchmark = |group: &Group<'_>| !context.source(group).is_search();
+    missed.retain(|verdict| !verdict.misses.is_empty() && is_benchmark(verdict.group));
     if missed.is_empty() {
         return None;
     }
-    let with_slo = context.select(|group| has_slo(context, group)).len();
-    let count = capitalized(&some_of(missed.len(), with_slo, "configuration"));
+    let with_slo = context.select(|group| is_benchmark(group) && has_slo(context, group));
+    let count = capitalized(&some_of(missed.len(), with_slo.len(), "configuration"));
     Some(match audience {
         Audience::User => format!("{count} with an SLO missed it."),
         Audience::Examiner => {

@@ -3,12 +3,10 @@
 use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
-use super::saturation::unmeasured_rates;
-use super::{command_paths, failover, label};
+use super::{command_paths, failover, label, step};
 use crate::groups::faults::{differ_in_quorum, fault_free, has_unknown_outage};
-use crate::groups::findings::{Saturation, effect_metrics};
+use crate::groups::findings::effect_metrics;
 use crate::groups::group::Group;
-use crate::groups::key::Key;
 use crate::groups::metric::{Metric, TrialValue};
 use crate::groups::pairing::{
     Difference, SharedTrials, difference_despite_quorum, share_directory,
@@ -16,24 +14,23 @@ use crate::groups::pairing::{
 use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
-use crate::number::{mean, sig3};
-use crate::report::document::{CpuLimitNote, Table, TableId, Text, doubts};
+use crate::number::mean;
+use crate::report::document::{CpuLimitNote, Table, TableId, Text};
 use crate::report::query::{Results, TableLayout, View};
+use crate::report::sections::finding::Finding;
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::cpu_limit;
-use crate::report::wording::effects::{self, Comparison, Curve, Ratio, Verdict};
+use crate::report::wording::effects::{self, Comparison, Curve, Ratio};
 use crate::report::wording::election_timeouts;
-use crate::report::wording::load::rate_like;
-use crate::report::wording::varied::phrase;
 use crate::stats::NOISE;
 
 /// A comparison, with the configurations on both sides.
-struct Effect<'c> {
-    comparison: Comparison,
-    metric: Metric,
-    baseline: &'c Group<'c>,
-    changed: &'c Group<'c>,
+pub(super) struct Effect<'c> {
+    pub(super) comparison: Comparison,
+    pub(super) metric: Metric,
+    pub(super) baseline: &'c Group<'c>,
+    pub(super) changed: &'c Group<'c>,
 }
 
 impl<'c> Effect<'c> {
@@ -43,7 +40,7 @@ impl<'c> Effect<'c> {
     }
 
     /// Returns both sides, if their election timeouts affect the metric.
-    fn sides_with_elections(&self) -> Vec<&'c Group<'c>> {
+    pub(super) fn sides_with_elections(&self) -> Vec<&'c Group<'c>> {
         if election_timeouts::affect(self.metric) {
             vec![self.baseline, self.changed]
         } else {
@@ -52,7 +49,7 @@ impl<'c> Effect<'c> {
     }
 }
 
-fn setting_effects<'c>(context: &'c Context<'c>, setting: Setting) -> Vec<Effect<'c>> {
+pub(super) fn setting_effects<'c>(context: &'c Context<'c>, setting: Setting) -> Vec<Effect<'c>> {
     let curves = context.curves_of(setting);
     let judged = curves
         .iter()
@@ -62,7 +59,7 @@ fn setting_effects<'c>(context: &'c Context<'c>, setting: Setting) -> Vec<Effect
         .collect()
 }
 
-fn curve_effects<'c>(
+pub(super) fn curve_effects<'c>(
     context: &Context<'_>,
     setting: Setting,
     metric: Metric,
@@ -243,75 +240,18 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     table
 }
 
-/// Describes the effect of a setting. Returns `None` if a sweep varies other settings too.
-pub(crate) fn finding(context: &Context<'_>, setting: Setting) -> Option<String> {
-    if context.is_sweep() && context.swept().any(|varied| varied.setting != setting) {
+/// Describes the main effect of a setting. Returns `None` if a sweep varies other settings too.
+fn finding(context: &Context<'_>, setting: Setting) -> Option<Finding> {
+    if !context.is_sweep() {
+        return step::largest(context, setting);
+    }
+    if context.swept().any(|varied| varied.setting != setting) {
         return None;
     }
-    let curves = fault_free(context.curves_of(setting));
-    if setting == Setting::Rate && context.is_sweep() && !curves.is_empty() {
-        return saturation_finding(&curves);
+    if setting == Setting::Rate && !fault_free(context.curves_of(setting)).is_empty() {
+        return step::saturation_alone(context, setting);
     }
-    largest_effect(&setting_effects(context, setting), setting)
-}
-
-/// Quotes the two values behind the largest effect. Their ratio is in the table of effects.
-fn largest_effect(all: &[Effect<'_>], setting: Setting) -> Option<String> {
-    let comparisons: Vec<_> = all.iter().map(|effect| effect.comparison.clone()).collect();
-    let (row, verdict) = effects::largest(&comparisons)?;
-    let index = comparisons
-        .iter()
-        .position(|other| std::ptr::eq(other, row))?;
-    let effect = &all[index];
-    let Curve { metric, label, .. } = &row.curve;
-    let unit = effect.metric.unit();
-    let [before, after] = [row.from, row.to].map(|at| sig3(row.curve.value(at)));
-    let [from, to] = [effect.baseline, effect.changed].map(|group| phrase(Key::Of(setting), group));
-    let verdict = match verdict {
-        Verdict::Untested => "too few trials for a CI".to_owned(),
-        _ if row.is_quotient_of_rows() => format!("difference: {}", verdict.label()),
-        _ => format!("per-trial difference: {}", verdict.label()),
-    };
-    let remarks = join_non_empty([label.clone(), verdict], "; ");
-    let mut finding = effects::if_short(format!(
-        "The {metric} is {before} {unit} with {from} and {after} {unit} with {to} ({remarks})."
-    ))?;
-    if effect.metric == Metric::Outage {
-        finding += &failover::client_wait_notes([(&from, effect.baseline), (&to, effect.changed)]);
-    }
-    let mut sentences = vec![finding];
-    sentences.extend(doubts::sentences(&row.doubts));
-    sentences.extend(effect.cpu_limit_note().map(|note| note.sentence()));
-    sentences.extend(election_timeouts::note(&effect.sides_with_elections()));
-    Some(sentences.join(" "))
-}
-
-fn saturation_finding(curves: &[Vec<&Group<'_>>]) -> Option<String> {
-    let [curve] = curves else {
-        return None;
-    };
-    let saturation = Saturation::find(curve);
-    let row = curve.first()?.config();
-    let sustained = saturation.sustained_per_s.map(|rate| rate_like(row, rate));
-    let overloaded = saturation.overloaded_per_s.map(|rate| rate_like(row, rate));
-    let unmeasured = unmeasured_rates(row, &saturation);
-    let at_least = if unmeasured.is_some() {
-        "at least "
-    } else {
-        ""
-    };
-    let finding = match (sustained, overloaded) {
-        (Some(low), Some(high)) => {
-            format!("Throughput keeps up with {at_least}{low} ops/s offered, but not with {high}.")
-        }
-        (Some(rate), None) => format!("Throughput still keeps up with {rate} ops/s offered."),
-        (None, Some(rate)) => format!("Throughput already falls behind at {rate} ops/s offered."),
-        (None, None) => return None,
-    };
-    Some(match unmeasured {
-        Some(rates) => format!("{finding} There is no valid run at {rates} ops/s."),
-        None => finding,
-    })
+    step::largest(context, setting)
 }
 
 /// Returns the finding on a setting, or else refers to the table with its results.
@@ -328,5 +268,5 @@ pub(crate) fn answer(context: &Context<'_>, setting: Setting) -> String {
     } else {
         TableId::Summary
     };
-    finding(context, setting).unwrap_or_else(|| effects::table_reference(table))
+    finding(context, setting).map_or_else(|| effects::table_reference(table), |found| found.text())
 }

@@ -6,10 +6,12 @@
 //! | `saturation.rs` | the saturation point of each curve in a sweep of rates |
 //! | `effects.rs` | the effect of each setting |
 //! | `grid.rs` | one metric, with a column for each value of a setting |
+//! | `step.rs` | none: the two configurations that a finding compares |
 
 pub(crate) mod effects;
 pub(crate) mod grid;
 mod saturation;
+pub(crate) mod step;
 
 use std::path::Path;
 
@@ -182,7 +184,11 @@ fn fault_note(group: &Group<'_>) -> String {
 }
 
 /// Names a single group, or some points of one curve `along` a setting.
-fn label(context: &Context<'_>, points: &[&Group<'_>], along: Option<Setting>) -> String {
+pub(crate) fn label(
+    context: &Context<'_>,
+    points: &[&Group<'_>],
+    along: Option<Setting>,
+) -> String {
     let group = points[0];
     let groups = groups(context);
     let has_several_pools = groups

@@ -8,7 +8,7 @@ use crate::groups::distortion::Distortion;
 use crate::groups::faults::fault_free;
 use crate::groups::findings::{Saturation, achieved_per_s};
 use crate::groups::group::Group;
-use crate::lists::span;
+use crate::lists::{span, text_if};
 use crate::report::document::{Cell, Column, Doubt, Table, TableId, Text};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
@@ -75,8 +75,31 @@ fn doubts(curve: &[&Group<'_>], is_source: impl Fn(&Group<'_>) -> bool) -> Vec<D
     doubts
 }
 
+/// Says where a curve saturates: `throughput keeps up with 1,000 ops/s offered, but not with 2,000`.
+pub(super) fn clause(curve: &[&Group<'_>]) -> Option<String> {
+    let saturation = Saturation::find(curve);
+    let row = curve.first()?.config();
+    let sustained = saturation.sustained_per_s.map(|rate| rate_like(row, rate));
+    let overloaded = saturation.overloaded_per_s.map(|rate| rate_like(row, rate));
+    let at_least = text_if(!saturation.unmeasured_per_s.is_empty(), "at least ");
+    Some(match (sustained, overloaded) {
+        (Some(low), Some(high)) => {
+            format!("throughput keeps up with {at_least}{low} ops/s offered, but not with {high}")
+        }
+        (Some(rate), None) => format!("throughput still keeps up with {rate} ops/s offered"),
+        (None, Some(rate)) => format!("throughput already falls behind at {rate} ops/s offered"),
+        (None, None) => return None,
+    })
+}
+
+/// Names the rates without a valid run, at which the curve may saturate too.
+pub(super) fn gap_sentence(curve: &[&Group<'_>]) -> Option<String> {
+    let rates = unmeasured_rates(curve.first()?.config(), &Saturation::find(curve))?;
+    Some(format!("There is no valid run at {rates} ops/s."))
+}
+
 /// Names the rates without a valid run: `2,000` or `2,000 to 6,000`.
-pub(super) fn unmeasured_rates(row: &RunLine, saturation: &Saturation) -> Option<String> {
+fn unmeasured_rates(row: &RunLine, saturation: &Saturation) -> Option<String> {
     span(saturation.unmeasured_per_s.iter().copied(), |rate| {
         rate_like(row, rate).to_string()
     })

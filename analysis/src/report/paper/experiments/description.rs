@@ -1,0 +1,88 @@
+//! Says what an experiment measured, what it varied, and what it kept constant.
+
+use telegraft_formats::settings::Setting;
+
+use crate::groups::key::Key;
+use crate::groups::metric::Metric;
+use crate::lists::{listed, present, text_if};
+use crate::report::document::set_up_sentence;
+use crate::report::sections::finding::common_faults;
+use crate::report::sections::results::sweep;
+use crate::report::wording::context::Context;
+use crate::report::wording::description::{Description, Scope};
+
+/// For example `Throughput and latency by batch size`.
+pub(super) fn heading(context: &Context<'_>) -> String {
+    let mut keys = Key::varying(&sweep::groups(context));
+    // A search chooses its rates by itself.
+    keys.retain(|key| *key != Key::Of(Setting::Rate) || !is_search(context));
+    // A workload's name stands for its load, and a curve may span several trial lengths.
+    let is_swept = |key: &Key| match key {
+        Key::Workload => true,
+        Key::Of(setting) => context.swept().any(|varied| varied.setting == *setting),
+    };
+    if keys.iter().any(is_swept) && !is_search(context) {
+        keys.retain(is_swept);
+    }
+    let settings = listed(keys.into_iter().map(key_title), "and");
+    subject(context) + &text_if(!settings.is_empty(), format!(" by {settings}"))
+}
+
+fn subject(context: &Context<'_>) -> String {
+    let mut groups = sweep::groups(context);
+    let has = |metric| groups.iter().any(|group| group.has(metric));
+    let subject = if is_search(context) {
+        "Highest rate within the SLO"
+    } else if has(Metric::JoinTime) {
+        "Membership change"
+    } else if groups.iter().any(|group| group.has_faults()) {
+        groups.retain(|group| group.has_faults());
+        let is_brief = |faults: &String| !faults.contains(char::is_numeric);
+        let faults = common_faults(&groups).filter(is_brief);
+        return format!("Recovery from {}", faults.as_deref().unwrap_or("faults"));
+    } else if has(Metric::ElectionTime) {
+        "Election time"
+    } else if has(Metric::DeliveryLatency) {
+        "Delivery latency"
+    } else if groups.iter().all(|group| group.is_open()) {
+        "Latency"
+    } else {
+        "Throughput and latency"
+    };
+    subject.to_owned()
+}
+
+/// What an experiment varied, and what its configurations have in common.
+pub(in crate::report::paper) struct Design {
+    /// For example `The experiment varies the number of replicas (1, 3 and 5).`
+    pub(in crate::report::paper) varied: Option<String>,
+    pub(in crate::report::paper) set_up: Option<String>,
+}
+
+impl Design {
+    pub(in crate::report::paper) fn new(context: &Context<'_>) -> Design {
+        let mut scope = Scope::default();
+        if is_search(context) {
+            scope.shown.push(Key::Of(Setting::Rate));
+        }
+        let mut description = Description::new(context, &sweep::groups(context), &scope);
+        let varied = description.take_varied();
+        Design {
+            varied: (!varied.is_empty()).then(|| format!("The experiment varies {varied}.")),
+            set_up: set_up_sentence(&description.short()),
+        }
+    }
+
+    pub(in crate::report::paper) fn sentences(self) -> Vec<String> {
+        present([self.varied, self.set_up])
+    }
+}
+
+fn is_search(context: &Context<'_>) -> bool {
+    context.data.sources.iter().any(|source| source.is_search())
+}
+
+fn key_title(key: Key) -> &'static str {
+    key.setting()
+        .map_or("workload", |setting| setting.names().title)
+}

@@ -1,0 +1,102 @@
+//! The macros that tell `main.tex` its subject, its sections and its hypotheses.
+//!
+//! ⚠ Authors keep the `main.tex` of an earlier version, so a macro never goes away.
+
+use telegraft_formats::settings::Setting;
+
+use super::conclusions;
+use super::experiments::subsection::Experiment;
+use super::questions::{PaperSection, is_on_actors, is_on_replicas};
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::input::system::Subject;
+use crate::lists::capitalized;
+use crate::report::output::table::latex::escape::escape;
+use crate::report::sections::results::{actors, places};
+use crate::report::sections::sweep_figures;
+use crate::report::wording::context::Context;
+use crate::report::wording::site;
+
+fn define(name: &str, text: &str) -> String {
+    format!("\\newcommand{{\\{name}}}{{{}}}\n", escape(text))
+}
+
+pub(super) fn switch(name: &str) -> String {
+    define(name, "")
+}
+
+fn switches<const N: usize>(conditions: [(&str, bool); N]) -> String {
+    let set = conditions.into_iter().filter(|(_, is_set)| *is_set);
+    set.map(|(name, _)| switch(name)).collect()
+}
+
+/// Names the main system, whose results are `whole`, and the version of Telegraft.
+pub(super) fn subject(whole: &Context<'_>) -> String {
+    let environment = whole.data.environments().next();
+    let version = environment.map_or("unknown".to_owned(), |environment| {
+        let revision = environment.git_revision.as_deref().unwrap_or("unknown");
+        format!("{}, revision {revision:.12}", environment.version)
+    });
+    let kind = match whole.data.subject {
+        Subject::Telegraft => "IsTelegraft",
+        Subject::Program(_) => "IsOwnProgram",
+        Subject::Peer(_) => "IsOtherSystem",
+    };
+    define("TelegraftVersion", &version)
+        + &define("SubjectName", whole.data.subject.name())
+        + &switch(kind)
+        // Only the `main.tex` of earlier versions reads this one.
+        + &switches([("IsSweep", whole.is_users_experiment())])
+}
+
+/// Says which questions have an answer in their own section, and which have one anywhere.
+pub(super) fn sections(sections: &[PaperSection], experiments: &[Experiment<'_>]) -> String {
+    let mut macros = switches([("HasExperiments", !experiments.is_empty())]);
+    for section in sections {
+        let is_answered = !section.answer.is_empty();
+        if let Some(name) = section.switch
+            && (is_answered || !section.related(experiments).is_empty())
+        {
+            macros += &switch(name);
+        }
+        if is_answered {
+            macros += &switch(&format!("Answers{}", capitalized(section.name)));
+        }
+    }
+    macros
+}
+
+/// Says which hypotheses the results bear on. `questions` has the results that the sections on the
+/// questions show, and `whole` all of the main system.
+pub(super) fn hypotheses(
+    whole: &Context<'_>,
+    questions: &Context<'_>,
+    experiments: &[Experiment<'_>],
+) -> String {
+    let mut parts: Vec<&Context<'_>> = experiments.iter().map(Experiment::context).collect();
+    parts.push(questions);
+    let has_verdicts = [whole, questions]
+        .into_iter()
+        .any(|context| !actors::verdicts(context).is_empty());
+    let varies_batch =
+        |part: &&Context<'_>| is_on_actors(part) && !part.curves_of(Setting::Batch).is_empty();
+    let has_faults = conclusions::has_faults(whole) || whole.groups.iter().any(Group::has_faults);
+    let mut runs = questions.data.runs.iter();
+    let mut groups = questions.groups.iter();
+    switches([
+        ("HasSites", places::has_sites(whole)),
+        ("HasActorControls", has_verdicts),
+        ("TestsBatching", parts.iter().any(varies_batch)),
+        ("TestsReplicas", parts.into_iter().any(is_on_replicas)),
+        ("TestsFaults", has_faults),
+        (
+            "TestsSaturation",
+            !sweep_figures::client_curves(questions).is_empty(),
+        ),
+        ("TestsDelays", runs.any(site::is_simulated)),
+        (
+            "TestsFailover",
+            groups.any(|group| !group.is_stress() && group.has(Metric::Outage)),
+        ),
+    ])
+}

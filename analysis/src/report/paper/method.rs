@@ -1,0 +1,177 @@
+//! The paper's method and its threats to validity. Both cover all experiments.
+
+use super::experiments::PartReport;
+use super::experiments::subsection::Experiment;
+use super::latex::{list, paragraph};
+use super::workloads;
+use crate::input::data::{Data, Source};
+use crate::lists::{distinct, grouped_by, listed, present};
+use crate::report::document::{Block, TableId, Text};
+use crate::report::sections::results::systems;
+use crate::report::sections::results::versions::Versions;
+use crate::report::sections::{threats, warnings};
+use crate::report::wording::audience::Audience;
+use crate::report::wording::context::Context;
+use crate::report::wording::hosts::{self, describe_cpu};
+
+/// Returns the threats to validity, and then the warnings without their references to a report. Of
+/// several parts, each has its own warnings, because no result compares two parts.
+pub(super) fn threats(
+    presented: &Context<'_>,
+    questions: &PartReport<'_>,
+    experiments: &[Experiment<'_>],
+) -> String {
+    let mut parts = Vec::new();
+    if !questions.directories.is_empty() {
+        parts.push(("The answers to the questions", &questions.context));
+    }
+    parts.extend(
+        experiments
+            .iter()
+            .map(|experiment| (experiment.heading.as_str(), experiment.context())),
+    );
+    let mut text = list(&threats::threats(presented));
+    if !experiments.is_empty()
+        && let Some(machines) = machines(presented.data)
+    {
+        text += &paragraph(&Text::plain(machines));
+    }
+    for (heading, context) in &parts {
+        let warnings = warnings::sentences(context, Audience::Examiner).join(" ");
+        text += &paragraph(&if parts.len() == 1 || warnings.is_empty() {
+            Text::plain(warnings)
+        } else {
+            Text::emphasis(format!("{heading}.")).then(Text::plain(format!(" {warnings}")))
+        });
+    }
+    text
+}
+
+/// Names the machine and the build of each directory. Returns `None` if all have the same.
+fn machines(data: &Data) -> Option<String> {
+    let described = data.sources.iter().filter_map(|source| {
+        let environment = source.environment.as_ref()?;
+        let machine = match &source.testbed {
+            Some(testbed) => hosts::one_line_description(testbed),
+            None => format!(
+                "the host “{}” ({}, {}) with Telegraft {}",
+                environment.host,
+                describe_cpu(environment),
+                environment.file_system,
+                environment.version
+            ),
+        };
+        Some((machine, source.name.as_str()))
+    });
+    let by_machine = grouped_by(described, |(machine, _)| machine.clone());
+    if by_machine.len() < 2 {
+        return None;
+    }
+    let sentences = by_machine.iter().map(|same| {
+        let (machine, _) = &same[0];
+        let names = same.iter().map(|(_, name)| format!("“{name}”"));
+        format!("The runs of {} used {machine}.", listed(names, "and"))
+    });
+    Some(sentences.collect::<Vec<_>>().join(" "))
+}
+
+/// Names the result directories, so that nobody takes another's measurements for their own.
+pub(super) fn origin(data: &Data, has_experiments: bool) -> String {
+    let named = |source: &Source| match &source.environment {
+        Some(environment) => format!(
+            "{} (host “{}”, {})",
+            source.name, environment.host, environment.started_at
+        ),
+        None => source.name.clone(),
+    };
+    let names: Vec<String> = data.sources.iter().map(named).collect();
+    match &names[..] {
+        [_, _, ..] if has_experiments => format!(
+            "The numbers come from the directories {}.",
+            listed(&names, "and")
+        ),
+        [first, others @ ..] if !others.is_empty() => format!(
+            "The numbers come from the directory {first} and, for experiments that it lacks, from {}.",
+            listed(others, "and")
+        ),
+        one => format!("The numbers come from the directory {}.", one.concat()),
+    }
+}
+
+/// Like [`origin`], with only the names.
+pub(super) fn directories_sentence(data: &Data, versions: Option<&Versions<'_, '_>>) -> String {
+    let names = data.sources.iter().map(|source| source.name.as_str());
+    let names = names.chain(versions.map(Versions::directory));
+    let names = distinct(names.map(|name| format!("“{name}”")));
+    let noun = if names.len() == 1 {
+        "directory"
+    } else {
+        "directories"
+    };
+    format!(
+        "The measurements are stored in the {noun} {}.",
+        listed(&names, "and")
+    )
+}
+
+/// Describes the runs, the workloads and the machines.
+pub(super) fn method(
+    presented: &PartReport<'_>,
+    has_experiments: bool,
+    versions: Option<&Versions<'_, '_>>,
+) -> String {
+    let PartReport {
+        context, document, ..
+    } = presented;
+    let design = document
+        .sections
+        .iter()
+        .filter(|section| section.anchor == "design");
+    let paragraphs = design
+        .flat_map(|section| &section.blocks)
+        .filter_map(|block| match block {
+            Block::Paragraph(text) => Some(paragraph(text)),
+            _ => None,
+        });
+    let mut paragraphs: Vec<String> = paragraphs.collect();
+    if let Some(overview) = paragraphs.first_mut() {
+        *overview = format!("The experiments consist of {}\n", overview.trim_end());
+        if let Some(seconds) = workloads::warmup_s(&context.all()) {
+            *overview += &format!("Each trial follows a warm-up of {seconds}~s.\n");
+        }
+        if context.data.has_failed_runs() {
+            *overview += "Further runs were planned, but failed; see the threats to validity.\n";
+        }
+        let workloads = workloads::table(context);
+        if !workloads.is_empty() {
+            // Reports have no such table, so it has no title of its own.
+            *overview += "Table~\\ref{tab:workloads} describes the workloads.\n\\providecommand{\\WorkloadsCaption}{Workloads}\n\n";
+            *overview += &workloads.latex_on_wide_page();
+        }
+        *overview += "\n";
+    }
+    for (id, what) in [
+        (TableId::Hosts, "the hosts"),
+        (TableId::Environment, "the machine and the build"),
+    ] {
+        let name: &str = id.into();
+        if let Some(table) = document.table(id) {
+            let table = table.for_readers().latex_on_wide_page();
+            paragraphs.push(format!(
+                "Table~\\ref{{tab:{name}}} describes {what}.\n\n{table}"
+            ));
+        }
+    }
+    if let Some(sentence) = systems::versions_sentence(&context.all()) {
+        paragraphs.push(paragraph(&Text::plain(sentence)));
+    }
+    let versions = versions.map_or(String::new(), |versions| {
+        format!(
+            " The comparison of two versions takes all its runs from the directory {}, whose report describes their machine and noise.",
+            versions.directory()
+        )
+    });
+    let origin = origin(context.data, has_experiments) + &versions;
+    let machines = machines(context.data).filter(|_| has_experiments);
+    paragraphs.concat() + &paragraph(&Text::plain(present([Some(origin), machines]).join(" ")))
+}
