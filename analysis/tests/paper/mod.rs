@@ -2,6 +2,8 @@
 
 mod conditions;
 mod exam;
+mod experiments;
+mod findings;
 mod preconditions;
 mod saturation;
 mod statements;

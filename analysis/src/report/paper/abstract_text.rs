@@ -181,12 +181,10 @@ fn is_doubtful(context: &Context<'_>, covered: &[&Group<'_>]) -> bool {
 }
 
 fn chat_sentences(context: &Context<'_>, chat: &Group<'_>) -> Option<String> {
-    let sentences = [
-        Some(latency::sentence(context, chat)?),
-        latency::cpu_limit_note(&[chat]),
-        marks_sentence(&[chat]),
-    ];
-    Some(present(sentences).join(" "))
+    let mut sentences = vec![latency::sentence(context, chat)?];
+    sentences.extend(latency::notes(chat));
+    sentences.extend(marks_sentence(&[chat]));
+    Some(sentences.join(" "))
 }
 
 /// Gives the main configuration's delivery latency, or else its throughput and response time. If a

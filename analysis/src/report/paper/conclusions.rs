@@ -113,7 +113,12 @@ fn item(conclusion: &Conclusion) -> String {
 fn chat_conclusion(context: &Context<'_>) -> Option<Conclusion> {
     let chat = latency::chat(context)?;
     let lesson = latency::sentence(context, chat)?;
-    Conclusion::new(context, &[chat], lesson, [latency::cpu_limit_note(&[chat])])
+    Conclusion::new(
+        context,
+        &[chat],
+        lesson,
+        latency::notes(chat).into_iter().map(Some),
+    )
 }
 
 fn versions_conclusion(versions: &Versions<'_, '_>) -> Option<Conclusion> {

@@ -82,9 +82,7 @@ impl Floats {
             complete.push(first.clone());
             for nth in 1.. {
                 let name = numbered(&first.figure.name, nth);
-                let is_part =
-                    |plot: &&&Figure| plot.name == name && plot.title == first.figure.title;
-                let Some(&part) = plots.iter().find(is_part) else {
+                let Some(&part) = plots.iter().find(|plot| plot.name == name) else {
                     break;
                 };
                 if self.figures.iter().all(|named| named.figure.name != name) {

@@ -6,14 +6,15 @@ use super::workloads::chat_first;
 use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::input::run::{P50, P90, P99};
+use crate::lists::present;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::results::latency::{generator_delay, latency_sentence};
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{self, delivery, floor};
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, keep_first_directory};
-use crate::report::wording::cpu_limit;
 use crate::report::wording::phrases::mix;
+use crate::report::wording::{cpu_limit, steal};
 
 const CAPTION: &str = "Response time percentiles, pooled over all trials.";
 
@@ -45,6 +46,12 @@ pub(super) fn main_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>
 pub(super) fn chat<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
     let mut groups = main_groups(context).into_iter();
     groups.find(|group| group.is_open() && group.config().workload == "chat")
+}
+
+/// Returns what must follow the [`sentence`] on a load where no table is near.
+pub(super) fn notes(group: &Group<'_>) -> Vec<String> {
+    let steal = steal::of_groups(&[group]).map(|note| note + ".");
+    present([cpu_limit_note(&[group]), steal])
 }
 
 /// Gives the response times of a load.

@@ -1,12 +1,15 @@
 //! The paper's method and its threats to validity. Both cover all experiments.
 
+use telegraft_formats::results::Environment;
+
 use super::experiments::PartReport;
 use super::experiments::subsection::Experiment;
 use super::latex::{list, paragraph};
 use super::workloads;
 use crate::input::data::{Data, Source};
-use crate::lists::{distinct, grouped_by, listed, present};
-use crate::report::document::{Block, TableId, Text};
+use crate::lists::{distinct, grouped_by, listed, present, span};
+use crate::number::sig3;
+use crate::report::document::{Block, Cell, Table, TableId, Text};
 use crate::report::sections::results::systems;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::{threats, warnings};
@@ -156,6 +159,10 @@ pub(super) fn method(
     ] {
         let name: &str = id.into();
         if let Some(table) = document.table(id) {
+            let mut table = table.clone();
+            if id == TableId::Environment && has_experiments {
+                shorten_environment(&mut table, context.data);
+            }
             let table = table.for_readers().latex_on_wide_page();
             paragraphs.push(format!(
                 "Table~\\ref{{tab:{name}}} describes {what}.\n\n{table}"
@@ -174,4 +181,27 @@ pub(super) fn method(
     let origin = origin(context.data, has_experiments) + &versions;
     let machines = machines(context.data).filter(|_| has_experiments);
     paragraphs.concat() + &paragraph(&Text::plain(present([Some(origin), machines]).join(" ")))
+}
+
+/// Shortens the rows that have another value for each of several directories. The [`origin`] has the
+/// start times.
+fn shorten_environment(table: &mut Table, data: &Data) {
+    if data.environments().count() < 2 {
+        return;
+    }
+    let range = |us: fn(&Environment) -> f64| {
+        let times_ms = data.environments().map(|machine| us(machine) / 1e3);
+        span(times_ms, sig3).unwrap_or_default()
+    };
+    let fdatasync = format!(
+        "p50 {} ms and p99 {} ms, by directory",
+        range(|machine| machine.fdatasync.p50_us),
+        range(|machine| machine.fdatasync.p99_us)
+    );
+    table.rows.retain(|row| row[0] != Cell::text("started"));
+    for row in &mut table.rows {
+        if row[0].shown().starts_with("fdatasync") {
+            row[1] = Cell::text(&fdatasync);
+        }
+    }
 }

@@ -9,7 +9,7 @@ use crate::report::document::set_up_sentence;
 use crate::report::sections::finding::common_faults;
 use crate::report::sections::results::sweep;
 use crate::report::wording::context::Context;
-use crate::report::wording::description::{Description, Scope};
+use crate::report::wording::description::{Description, Scope, title};
 
 /// For example `Throughput and latency by batch size`.
 pub(super) fn heading(context: &Context<'_>) -> String {
@@ -83,6 +83,10 @@ fn is_search(context: &Context<'_>) -> bool {
 }
 
 fn key_title(key: Key) -> &'static str {
-    key.setting()
-        .map_or("workload", |setting| setting.names().title)
+    match key {
+        Key::Workload => "workload",
+        // A heading has no values, so it needs no unit.
+        Key::Of(setting @ Setting::Rate) => setting.names().title,
+        Key::Of(setting) => title(setting),
+    }
 }

@@ -40,6 +40,13 @@ pub(in crate::report::paper) fn experiments<'r>(
     let mut experiments = Vec::new();
     for ((name, report), heading) in names.iter().zip(reports).zip(&headings) {
         let is_unique = headings.iter().filter(|other| *other == heading).count() == 1;
+        let mut floats = floats(report);
+        // A table may float away from its subsection, and each has one that is called "Results".
+        if reports.len() > 1 || report.directories[0] > 0 {
+            for table in &mut floats.tables {
+                table.own_title = Some(format!("{} ({name})", table.title()));
+            }
+        }
         experiments.push(Experiment {
             name,
             report,
@@ -48,7 +55,7 @@ pub(in crate::report::paper) fn experiments<'r>(
             } else {
                 format!("{heading} ({name})")
             },
-            floats: floats(report),
+            floats,
             findings: finding::findings(&report.context),
         });
     }
@@ -83,13 +90,12 @@ fn figures(report: &PartReport<'_>) -> Vec<NamedFigure> {
 fn tables(report: &PartReport<'_>) -> Vec<Table> {
     let context = &report.context;
     let table = |id| report.document.table(id).map(Table::brief);
-    let mut results = table(TableId::Capacity)
-        .or_else(|| table(TableId::Results))
-        .or_else(|| questions::summary_table(report));
-    // The probes of a search are meant to be overloaded.
-    if let Some(results) = &mut results
-        && results.id() != Some(TableId::Capacity)
-    {
+    // The probes of a search are no sweep, and some are meant to be overloaded.
+    if let Some(capacity) = table(TableId::Capacity) {
+        return vec![capacity];
+    }
+    let mut results = table(TableId::Results).or_else(|| questions::summary_table(report));
+    if let Some(results) = &mut results {
         results.caveats = caveats_of(context);
     }
     let mut tables = present([results]);

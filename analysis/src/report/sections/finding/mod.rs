@@ -60,7 +60,6 @@ pub(super) struct Reading {
     pub(super) measured: Measurement,
     /// Tells the configuration from the others. May be empty.
     pub(super) label: String,
-    pub(super) lacked_quorum: bool,
 }
 
 /// Returns the findings of an experiment, the main one first. There is none without a valid run.
@@ -199,16 +198,9 @@ impl Reading {
             PooledValue::BeyondTimeout => "beyond the timeout".to_owned(),
             PooledValue::Zero | PooledValue::Missing => "unknown".to_owned(),
         };
-        let remarks = [
-            text_if(
-                interval != Cell::Unknown,
-                format!("95 % CI {}", interval.shown()),
-            ),
-            text_if(self.lacked_quorum, "quorum lost"),
-        ];
-        let remarks = join_non_empty(remarks, "; ");
+        let has_interval = interval != Cell::Unknown;
         value
-            + &text_if(!remarks.is_empty(), format!(" ({remarks})"))
+            + &text_if(has_interval, format!(" (95 % CI {})", interval.shown()))
             + &text_if(!self.label.is_empty(), format!(" with {}", self.label))
     }
 }

@@ -103,7 +103,6 @@ fn reading(context: &Context<'_>, group: &Group<'_>, metric: Metric) -> Reading 
         metric,
         measured,
         label: sweep::label(context, &[group], None),
-        lacked_quorum: metric == Metric::Outage && any_lost_quorum(group),
     }
 }
 
@@ -136,8 +135,8 @@ fn timing_notes(groups: &[&Group<'_>]) -> Vec<String> {
     notes.into_iter().map(|note| note.sentences).collect()
 }
 
-/// Describes the faults, unless they differ in a way that the labels name. A reading says by itself
-/// whether they left a quorum.
+/// Describes the faults, unless they differ in a way that the labels name. The caveats say where they
+/// left no quorum.
 pub(crate) fn common_faults(groups: &[&Group<'_>]) -> Option<String> {
     if !groups.iter().all(|group| group.has(Metric::Outage)) {
         return None;

@@ -3,7 +3,7 @@
 use super::Verdict;
 use crate::groups::pairing::Difference;
 use crate::lists::text_if;
-use crate::number::{MIN_RATIO_AS_FACTOR, percent_off, sig3, signed_percent, times};
+use crate::number::{MIN_RATIO_AS_FACTOR, Number, percent_off, sig3, signed_percent, times};
 use crate::report::wording::phrases::makes_no_significant_difference;
 use crate::stats::Estimate;
 
@@ -47,7 +47,7 @@ impl MetricChange {
         let metric = &self.metric;
         let ratio = self.ratio.value;
         let verb = if ratio < 1.0 { "lowers" } else { "raises" };
-        let interval = self.interval();
+        let [size, interval] = self.size_and_interval();
         let doubt = if self.verdict == Verdict::Borderline {
             "inconclusive once corrected for multiple comparisons"
         } else {
@@ -61,10 +61,9 @@ impl MetricChange {
                 Verdict::Significant | Verdict::Untested => {
                     format!("{verb} {metric} by {} %", percent_off(ratio))
                 }
-                Verdict::Borderline | Verdict::Inconclusive => format!(
-                    "changes {metric} by an estimated {} % ({doubt}, {interval})",
-                    signed_percent(ratio)
-                ),
+                Verdict::Borderline | Verdict::Inconclusive => {
+                    format!("changes {metric} by an estimated {size} ({doubt}, {interval})")
+                }
                 Verdict::Small | Verdict::Negligible => {
                     format!("{} ({interval})", makes_no_significant_difference(metric))
                 }
@@ -76,7 +75,7 @@ impl MetricChange {
             sig3(values.after),
             values.unit
         );
-        let size = self.size() + &text_if(values.differ_from_ratio, " per trial");
+        let size = size + &text_if(values.differ_from_ratio, " per trial");
         match self.verdict {
             Verdict::Significant | Verdict::Untested => {
                 format!("{verb} {metric} {span} ({size}, {interval})")
@@ -97,21 +96,35 @@ impl MetricChange {
             && matches!(self.verdict, Verdict::Significant | Verdict::Untested)
     }
 
-    fn size(&self) -> String {
-        if self.is_factor() {
-            format!("{}×", times(self.ratio.value))
+    /// For example `−31 %` and `95 % CI −35 to −27 %`. A narrow CI gets another digit, so that its
+    /// ends differ.
+    fn size_and_interval(&self) -> [String; 2] {
+        let (unit, usual, precise): (_, Digits, Digits) = if self.is_factor() {
+            ("×", times, sig3)
         } else {
-            format!("{} %", signed_percent(self.ratio.value))
-        }
+            (" %", signed_percent, precise_percent)
+        };
+        let value = self.ratio.value;
+        let Some(range) = self.ratio.interval else {
+            return [usual(value) + unit, "too few trials for a CI".to_owned()];
+        };
+        let is_narrow = usual(range.low) == usual(range.high);
+        let digits = if is_narrow { precise } else { usual };
+        let ends = if is_narrow || self.is_factor() {
+            format!("{} to {}{unit}", digits(range.low), digits(range.high))
+        } else {
+            range.as_changes()
+        };
+        [digits(value) + unit, format!("95 % CI {ends}")]
     }
+}
 
-    fn interval(&self) -> String {
-        match self.ratio.interval {
-            None => "too few trials for a CI".to_owned(),
-            Some(range) if self.is_factor() => {
-                format!("95 % CI {} to {}×", times(range.low), times(range.high))
-            }
-            Some(range) => format!("95 % CI {}", range.as_changes()),
-        }
-    }
+/// Writes a ratio as a number.
+type Digits = fn(f64) -> String;
+
+/// Like [`signed_percent`], with three significant digits.
+fn precise_percent(ratio: f64) -> String {
+    let percent = Number::sig3((ratio - 1.0) * 100.0).apart_from(-100.0);
+    let rounded = Number::setting(percent.rounded());
+    text_if(rounded.to_string() != "0" && ratio > 1.0, "+") + &rounded.to_string()
 }

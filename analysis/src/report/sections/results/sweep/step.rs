@@ -67,7 +67,6 @@ pub(crate) fn end_to_end(context: &Context<'_>, setting: Setting) -> Option<Find
         metric: leading.metric,
         measured: group.measure(ALL, leading.metric),
         label: effects.phrase(group),
-        lacked_quorum: false,
     });
     step.saturation = effects.saturation(curve);
     let mut finding = effects.finding(step, &compared, best);

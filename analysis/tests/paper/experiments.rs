@@ -1,0 +1,282 @@
+//! Each experiment gets its own subsection, from its own runs.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use telegraft_analysis::report::write_paper;
+use telegraft_formats::results::RunRow;
+
+use super::subject::{paper, program_variant};
+use crate::fixtures::{Variant, steady_sweep};
+use crate::{committed, data};
+
+pub(super) type Edit = fn(&mut RunRow);
+
+/// Writes three trials of a user's suite into `root/name`, with a configuration for each edit.
+pub(super) fn results(root: &Path, name: &str, edits: &[Edit]) -> PathBuf {
+    let variants = edits.iter().map(|&edit| -> Variant {
+        Box::new(move |row| {
+            row.suite = "mine".to_owned();
+            edit(row);
+            row.config_hash = format!(
+                "{} {} {:?} {:?} {:?}",
+                row.replicas,
+                row.clients,
+                row.rtt_us,
+                row.target_rate_per_s,
+                row.failover_ms.is_some()
+            );
+        })
+    });
+    let path = root.join(name);
+    steady_sweep(&path, 3, &variants.collect::<Vec<_>>());
+    path
+}
+
+/// Removes the markup from generated sentences.
+pub(super) fn plain(latex: &str) -> String {
+    let text = latex.replace('~', " ").replace("\\,\\%", " %");
+    text.replace("$-$", "-").replace("$\\times$", "×")
+}
+
+fn set_size(row: &mut RunRow, replicas: usize) {
+    row.replicas = replicas;
+    row.ok = 2_790 / replicas as u64;
+}
+
+fn sizes(root: &Path, name: &str) -> PathBuf {
+    results(
+        root,
+        name,
+        &[|row| set_size(row, 1), |row| set_size(row, 3)],
+    )
+}
+
+/// Its first configuration is the second of [`sizes`], with another throughput.
+fn delays(root: &Path, name: &str) -> PathBuf {
+    let delayed: Edit = |row| {
+        row.rtt_us = Some(20_000);
+        row.ok = 93;
+        row.response_mean_us = Some(20_000.0);
+    };
+    results(root, name, &[|row| row.ok = 1_860, delayed])
+}
+
+/// Returns the names of the experiments, in the order of the paper.
+fn names(files: &BTreeMap<String, String>) -> Vec<&str> {
+    let lines = files["experiments.tex"].lines();
+    lines
+        .filter_map(|line| {
+            line.strip_prefix("\\input{generated/experiment-")?
+                .strip_suffix('}')
+        })
+        .collect()
+}
+
+/// Returns the labels of all generated files.
+fn labels(files: &BTreeMap<String, String>) -> Vec<&str> {
+    let texts = files.iter().filter(|(name, _)| name.ends_with(".tex"));
+    let labels = texts.flat_map(|(_, text)| text.split("\\label{").skip(1));
+    labels
+        .map(|rest| rest.split(['}', '\\']).next().unwrap())
+        .collect()
+}
+
+#[track_caller]
+fn assert_unique_labels(files: &BTreeMap<String, String>) {
+    let mut labels = labels(files);
+    labels.sort_unstable();
+    assert!(
+        labels.windows(2).all(|pair| pair[0] != pair[1]),
+        "{labels:?}"
+    );
+}
+
+#[test]
+fn separate_experiments_keep_their_order_and_their_own_values() {
+    let dir = tempfile::tempdir().unwrap();
+    let sizes = sizes(dir.path(), "sizes");
+    let delays = delays(dir.path(), "Link_Delay");
+    for (paths, order) in [
+        ([sizes.clone(), delays.clone()], ["sizes", "link-delay"]),
+        ([delays, sizes], ["link-delay", "sizes"]),
+    ] {
+        let files = paper(&paths);
+        assert_eq!(names(&files), order);
+        for (name, finding) in [
+            ("sizes", "lowers throughput from 8,250 to 2,750 ops/s"),
+            ("link-delay", "lowers throughput from 5,500 to 27"),
+        ] {
+            let own = format!("experiment-{name}.tex");
+            for file in [&own, "abstract.tex", "conclusions.tex"] {
+                assert!(files[file].contains(finding), "{}", files[file]);
+            }
+            assert!(files[&own].contains(&format!("\\input{{discussion-{name}.tex}}")));
+        }
+        assert!(files["method.tex"].contains("12 runs of 4 configurations"));
+        assert!(files.values().all(|text| !text.contains("\\gap")));
+
+        // Adding a directory changes no label.
+        assert_unique_labels(&files);
+        let first = format!("experiment-{}.tex", order[0]);
+        let mut alone = paper(&paths[..1]);
+        alone.retain(|name, _| *name == first);
+        assert!(labels(&alone).contains(&"tab:results"));
+        for label in labels(&alone) {
+            assert!(
+                files[&first].contains(&format!("\\label{{{label}")),
+                "{label}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_directory_joins_an_experiment_that_differs_in_one_setting() {
+    let with_longer_warm_up: Edit = |row| {
+        set_size(row, 5);
+        row.warmup_s += 1.0;
+    };
+    let with_other_clients: Edit = |row| {
+        set_size(row, 5);
+        row.clients = 8;
+    };
+    let with_other_workload: Edit = |row| {
+        row.workload = "other".to_owned();
+        row.failover_ms = Some(150.0);
+    };
+    for (edit, expected) in [
+        (with_longer_warm_up, &["monday"][..]),
+        (with_other_workload, &["monday", "tuesday"]),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        let paths = [
+            sizes(dir.path(), "monday"),
+            results(dir.path(), "tuesday", &[edit]),
+        ];
+        assert_eq!(names(&paper(&paths)), expected);
+    }
+    // A single configuration that joins nothing answers the paper's questions.
+    let dir = tempfile::tempdir().unwrap();
+    let files = paper(&[
+        sizes(dir.path(), "monday"),
+        results(dir.path(), "tuesday", &[with_other_clients]),
+    ]);
+    assert!(files["experiment-monday.tex"].contains("replicas (1 and 3)"));
+    assert!(files["speed-answer.tex"].contains("5 replicas and 8 clients"));
+    assert_unique_labels(&files);
+}
+
+#[test]
+fn a_fault_joins_its_control_only_with_the_same_duration() {
+    let crash: Edit = |row| row.failover_ms = Some(150.0);
+    let longer_crash: Edit = |row| {
+        row.failover_ms = Some(150.0);
+        row.duration_s = 9.0;
+    };
+    for (edit, expected) in [(crash, ["calm"]), (longer_crash, ["crash"])] {
+        let dir = tempfile::tempdir().unwrap();
+        let files = paper(&[
+            results(dir.path(), "calm", &[|_| {}]),
+            results(dir.path(), "crash", &[edit]),
+        ]);
+        assert_eq!(names(&files), expected);
+        assert!(plain(&files["abstract.tex"]).contains("write outage is 150 ms"));
+    }
+}
+
+#[test]
+fn namesakes_get_different_names_in_any_order() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut paths = [sizes(dir.path(), "a/run"), delays(dir.path(), "b/run")];
+    let forward = paper(&paths);
+    paths.reverse();
+    let backward = paper(&paths);
+    let mut reversed = names(&backward);
+    reversed.reverse();
+    assert_eq!(names(&forward), reversed);
+    assert_ne!(reversed[0], reversed[1]);
+}
+
+#[test]
+fn the_exam_keeps_its_sections_beside_another_experiment() {
+    let dir = tempfile::tempdir().unwrap();
+    let alone = paper(&[committed("exam")]);
+    let files = paper(&[committed("exam"), delays(dir.path(), "delays")]);
+    assert_eq!(names(&files), ["delays"]);
+    for question in ["actors", "speed", "latency", "places", "replicas"] {
+        for kind in ["answer", "figure", "table"] {
+            let name = format!("{question}-{kind}.tex");
+            assert_eq!(files[&name], alone[&name], "{name}");
+        }
+    }
+    for conclusion in alone["conclusions.tex"].lines() {
+        assert!(
+            files["conclusions.tex"].contains(conclusion),
+            "{conclusion}"
+        );
+    }
+    assert_unique_labels(&files);
+    // The fixture's machine is not that of the exam.
+    for name in ["method.tex", "threats.tex"] {
+        assert_eq!(files[name].matches("used the host").count(), 2, "{name}");
+    }
+}
+
+#[test]
+fn a_sweep_of_telegraft_is_no_experiment_of_a_users_program() {
+    let dir = tempfile::tempdir().unwrap();
+    let edits: [Edit; 2] = [
+        |row| program_variant("mine", 1, 465, 1.0)(row),
+        |row| program_variant("mine", 3, 93, 1.0)(row),
+    ];
+    let files = paper(&[
+        delays(dir.path(), "telegraft"),
+        results(dir.path(), "own", &edits),
+    ]);
+    assert_eq!(names(&files), ["own"]);
+    assert!(!files["abstract.tex"].contains("RTT"));
+    assert!(files["experiment-own.tex"].contains("from 1,370 to"));
+}
+
+#[test]
+fn only_questions_and_hypotheses_with_results_are_switched_on() {
+    let dir = tempfile::tempdir().unwrap();
+    let files = paper(&[sizes(dir.path(), "sizes")]);
+    let macros = &files["values.tex"];
+    assert!(macros.contains("\\TestsReplicas") && macros.contains("\\HasExperiments"));
+    for name in [
+        "AnswersSpeed",
+        "AnswersReplicas",
+        "TestsBatching",
+        "TestsFaults",
+    ] {
+        assert!(!macros.contains(name), "{name}");
+    }
+    // An earlier `main.tex` has the question in any case.
+    assert!(files["replicas-answer.tex"].contains("\\ref{sec:experiment-sizes}"));
+}
+
+#[test]
+fn an_earlier_main_tex_gets_the_experiments_and_a_note() {
+    let dir = tempfile::tempdir().unwrap();
+    let paths = [sizes(dir.path(), "sizes")];
+    let out = dir.path().join("paper");
+    let has_note = || {
+        let notes = write_paper(&paths, &out).unwrap().left_out;
+        notes.concat().contains("generated/experiments")
+    };
+    assert!(!has_note());
+    fs::write(out.join("main.tex"), "\\input{generated/threats}").unwrap();
+    assert!(has_note());
+    let threats = fs::read_to_string(out.join("generated/threats.tex")).unwrap();
+    assert!(threats.ends_with("\\input{generated/experiment-sizes}\n"));
+}
+
+#[test]
+fn a_search_states_its_rate_and_does_not_count_its_probes_as_missed_slos() {
+    let files = paper(&[data("search")]);
+    assert!(files["conclusions.tex"].contains("meet the SLO"));
+    assert!(!files["threats.tex"].contains("missed"));
+}

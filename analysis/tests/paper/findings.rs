@@ -1,0 +1,224 @@
+//! The findings of experiments, recomputed from `runs.csv`.
+
+use std::path::Path;
+
+use telegraft_analysis::report;
+use telegraft_formats::results::{LatencyUs, ResultDir, RunRow};
+
+use super::experiments::{Edit, plain, results};
+use super::subject::paper;
+use crate::committed;
+
+/// The 97.5th percentile of Student's t distribution with 2 degrees of freedom.
+const T_OF_THREE_TRIALS: f64 = 4.303;
+
+fn rows(path: &Path) -> Vec<RunRow> {
+    let runs = ResultDir::open(path).unwrap().read_runs().unwrap();
+    runs.rows.into_iter().map(|(_, row)| row).collect()
+}
+
+/// Returns a value for each of three trials: the sum over the wanted rows.
+fn by_trial(rows: &[RunRow], value: impl Fn(&RunRow) -> Option<f64>) -> [f64; 3] {
+    [1, 2, 3].map(|trial| {
+        let of_trial = rows.iter().filter(|row| row.trial == trial);
+        of_trial.filter_map(&value).sum()
+    })
+}
+
+fn mean(values: [f64; 3]) -> f64 {
+    values.iter().sum::<f64>() / 3.0
+}
+
+/// Returns an estimate and its 95 % CI, from its logarithm and each trial's deviation on that scale.
+fn with_interval(estimate: f64, deviations: [f64; 3]) -> [f64; 3] {
+    let squares: f64 = deviations.iter().map(|deviation| deviation.powi(2)).sum();
+    let factor = (T_OF_THREE_TRIALS * (squares / 2.0 / 3.0).sqrt()).exp();
+    [estimate, estimate / factor, estimate * factor]
+}
+
+fn as_percent(ratio: f64) -> f64 {
+    (ratio - 1.0) * 100.0
+}
+
+/// Returns the numbers of the text after `start`, without the 95 of each CI.
+fn numbers_after(text: &str, start: &str) -> Vec<f64> {
+    let (_, rest) = text.split_once(start).expect(text);
+    let rest = rest.replace("95 % CI", "").replace("--", " ");
+    let words = rest.split([' ', '(', ')', '×']);
+    words
+        .filter_map(|word| word.replace(',', "").parse().ok())
+        .collect()
+}
+
+/// The text rounds values to three digits, and ratios to two.
+#[track_caller]
+fn assert_close(found: &[f64], expected: &[f64], tolerance: f64) {
+    for (at, expected) in expected.iter().enumerate() {
+        let error = (found[at] / expected - 1.0).abs();
+        assert!(error <= tolerance, "{found:?} instead of {expected}");
+    }
+}
+
+/// Returns the texts that must state the first finding.
+fn texts(path: &Path) -> [String; 4] {
+    let files = paper(&[path.to_owned()]);
+    let draft = report::draft(&[path.to_owned()]).unwrap();
+    let (first_screen, _) = draft.report().markdown.split_once("\n## ").unwrap();
+    let name = path.file_name().unwrap().display();
+    [
+        plain(&files[&format!("experiment-{name}.tex")]),
+        plain(&files["abstract.tex"]),
+        plain(&files["conclusions.tex"]),
+        first_screen.replace('−', "-").replace('–', " "),
+    ]
+}
+
+fn set_clients(row: &mut RunRow, clients: usize, sends: [u64; 3], median_us: [f64; 3]) {
+    let trial = row.trial as usize - 1;
+    row.clients = clients;
+    row.connections = clients;
+    row.ok = sends[trial];
+    row.response_mean_us = Some(median_us[trial]);
+}
+
+#[test]
+fn a_sweep_states_both_ends_their_ratios_and_a_peak_between_them() {
+    let dir = tempfile::tempdir().unwrap();
+    let edits: [Edit; 3] = [
+        |row| set_clients(row, 1, [900, 1_000, 950], [1_000.0, 1_100.0, 900.0]),
+        |row| set_clients(row, 8, [9_000, 9_300, 9_900], [1_200.0; 3]),
+        |row| set_clients(row, 64, [5_000, 5_100, 5_700], [500.0, 600.0, 400.0]),
+    ];
+    let path = results(dir.path(), "clients", &edits);
+    let rows = rows(&path);
+    let [low, peak, high] = [1, 8, 64].map(|clients| {
+        by_trial(&rows, |row| {
+            (row.clients == clients).then_some(row.ok as f64 / row.duration_s)
+        })
+    });
+    let deviations = [0, 1, 2].map(|at| high[at] / mean(high) - low[at] / mean(low));
+    let throughput_ratio = with_interval(mean(high) / mean(low), deviations);
+
+    let [before, after] = [1, 64].map(|clients| {
+        by_trial(&rows, |row| match row.response_p50_us {
+            LatencyUs::Known(us) if row.clients == clients && row.op.as_str() == "send" => {
+                Some(us as f64 / 1e3)
+            }
+            _ => None,
+        })
+    });
+    let logs = [0, 1, 2].map(|at| (after[at] / before[at]).ln());
+    let latency_ratio = with_interval(mean(logs).exp(), logs.map(|log| log - mean(logs)));
+
+    for text in texts(&path) {
+        let throughput = numbers_after(&text, "from 1 client to 64 clients raises throughput");
+        assert_close(&throughput, &[mean(low), mean(high)], 0.005);
+        assert_close(&throughput[2..], &throughput_ratio, 0.02);
+        let latency = numbers_after(&text, "lowers p50 latency");
+        // All operations of a trial take the same time, and the first trial has the median.
+        assert_close(&latency, &[before[0], after[0]], 0.005);
+        assert_close(&latency[2..], &latency_ratio.map(as_percent), 0.02);
+        let best = numbers_after(&text, "the best throughput is");
+        assert_close(&best, &[mean(peak)], 0.005);
+        assert!(text.contains(") with 8 clients."), "{text}");
+    }
+}
+
+#[test]
+fn a_peak_within_the_noise_is_not_named_and_a_wide_ci_is_inconclusive() {
+    let dir = tempfile::tempdir().unwrap();
+    let edits: [Edit; 3] = [
+        |row| set_clients(row, 1, [900, 1_000, 950], [1_000.0; 3]),
+        |row| set_clients(row, 8, [700, 2_000, 1_100], [1_000.0; 3]),
+        |row| set_clients(row, 64, [1_500, 600, 1_000], [1_000.0; 3]),
+    ];
+    for text in texts(&results(dir.path(), "clients", &edits)) {
+        assert!(text.contains("ops/s (inconclusive: "), "{text}");
+        assert!(!text.contains("the best"), "{text}");
+    }
+}
+
+#[test]
+fn a_marked_value_keeps_its_reason() {
+    let dir = tempfile::tempdir().unwrap();
+    let edits: [Edit; 2] = [
+        |row| set_clients(row, 1, [900; 3], [1_000.0; 3]),
+        |row| {
+            set_clients(row, 8, [1_800; 3], [1_000.0; 3]);
+            row.machine_stolen = Some(0.4);
+        },
+    ];
+    for text in texts(&results(dir.path(), "clients", &edits)) {
+        let (_, finding) = text.split_once("Going from").expect(&text);
+        assert!(finding.contains("May be distorted by CPU steal"), "{text}");
+    }
+}
+
+#[test]
+fn an_open_loop_states_its_latency_up_to_the_rate_at_which_it_saturates() {
+    fn set_rate(row: &mut RunRow, rate: f64, median_us: f64, unfinished: u64) {
+        row.arrival = "open".into();
+        row.target_rate_per_s = Some(rate);
+        row.response_mean_us = Some(median_us);
+        row.unfinished = unfinished;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let edits: [Edit; 3] = [
+        |row| set_rate(row, 1_000.0, 1_000.0, 0),
+        |row| set_rate(row, 2_000.0, 2_000.0, 0),
+        |row| set_rate(row, 3_000.0, 90_000.0, 465),
+    ];
+    for text in texts(&results(dir.path(), "rates", &edits)) {
+        for expected in [
+            "to 2,000 ops/s offered raises p50 latency from 1.00 to 2.00 ms",
+            "keeps up with 2,000 ops/s offered, but not with 3,000.",
+        ] {
+            assert!(text.contains(expected), "{expected} in {text}");
+        }
+    }
+}
+
+#[test]
+fn each_configuration_with_a_fault_has_its_outage() {
+    fn set_outage(row: &mut RunRow, replicas: usize, outages_ms: [f64; 3]) {
+        row.replicas = replicas;
+        row.failover_ms = Some(outages_ms[row.trial as usize - 1]);
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let edits: [Edit; 2] = [
+        |row| set_outage(row, 3, [150.0, 190.0, 200.0]),
+        |row| set_outage(row, 5, [230.0, 210.0, 280.0]),
+    ];
+    let path = results(dir.path(), "crash", &edits);
+    let rows = rows(&path);
+    let mut expected = Vec::new();
+    for replicas in [3, 5] {
+        let outages = by_trial(&rows, |row| {
+            let is_wanted = row.replicas == replicas && row.op.as_str() == "send";
+            row.failover_ms.filter(|_| is_wanted)
+        });
+        let deviations = outages.map(|ms| ms / mean(outages) - 1.0);
+        expected.extend(with_interval(mean(outages), deviations));
+        expected.push(replicas as f64);
+    }
+    for text in texts(&path) {
+        assert_close(
+            &numbers_after(&text, "the write outage is"),
+            &expected,
+            0.005,
+        );
+    }
+}
+
+#[test]
+fn built_in_suites_without_a_conclusion_state_their_own_metric() {
+    for (suite, expected) in [
+        ("elections", "The median election takes "),
+        ("delivery", "delivery latency ranges from "),
+        ("growth", "he join time is "),
+    ] {
+        for text in &texts(&committed(suite))[..3] {
+            assert!(text.contains(expected), "{expected} in {text}");
+        }
+    }
+}
