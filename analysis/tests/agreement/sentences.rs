@@ -80,7 +80,10 @@ pub(super) fn check(report: &Value, markdown: &str) {
         .filter(|line| !line.starts_with(['|', '!']));
     let sentences = prose.flat_map(|line| line.split(". ").map(move |sentence| (line, sentence)));
     for (paragraph, sentence) in sentences {
-        check_no_difference(paragraph, sentence);
+        match sentence.split_once("Going from ") {
+            Some((_, finding)) => check_finding(finding),
+            None => check_no_difference(paragraph, sentence),
+        }
         let is_named = |ratio: &Ratio<'_>| sentence.contains(&format!("({}", ratio.workload));
         let names_workload = ratios.iter().any(is_named);
         for Claim {
@@ -136,16 +139,7 @@ fn check_no_difference(paragraph: &str, sentence: &str) {
     for (at, is_inconclusive) in found {
         let (before_unit, _) = sentence[at..].split_once(" %)").expect(sentence);
         let (_, range) = before_unit.rsplit_once("CI ").expect(sentence);
-        let (low, high) = range.split_once(" to ").expect(sentence);
-        let [low, high] = [low, high].map(|end| {
-            let percent: f64 = end
-                .replace('−', "-")
-                .replace(',', "")
-                .trim_start_matches("over ")
-                .parse()
-                .expect(sentence);
-            1.0 + percent / 100.0
-        });
+        let [low, high] = ratios_of_percentages(range);
         assert!(!shows_difference(low, high), "{sentence}");
         if sentence[at..].starts_with(SHORT_FORM) {
             assert!(paragraph.contains("is inconclusive"), "{paragraph}");
@@ -154,6 +148,47 @@ fn check_no_difference(paragraph: &str, sentence: &str) {
         } else {
             assert!(low > 0.899 && high < 1.101, "{sentence}");
         }
+    }
+}
+
+/// Reads a CI such as `−9 to +10`.
+fn ratios_of_percentages(range: &str) -> [f64; 2] {
+    let (low, high) = range.split_once(" to ").expect(range);
+    [low, high].map(|end| {
+        let percent: f64 = end
+            .replace('−', "-")
+            .replace(',', "")
+            .trim_start_matches("over ")
+            .parse()
+            .expect(range);
+        1.0 + percent / 100.0
+    })
+}
+
+/// Checks that each clause of a finding has the verb that its CI allows.
+fn check_finding(sentence: &str) {
+    for clause in sentence.split("), and ") {
+        let Some((words, range)) = clause.split_once("95 % CI ") else {
+            assert!(clause.contains("too few trials"), "{sentence}");
+            continue;
+        };
+        let (range, _) = range.split_once(')').unwrap_or((range, ""));
+        let [low, high] = match range.strip_suffix(" %") {
+            Some(percentages) => ratios_of_percentages(percentages),
+            None => numbers(range).try_into().expect(sentence),
+        };
+        // A printed end may be rounded to 1.
+        let is_right = if words.contains("raises ") {
+            low >= 1.0
+        } else if words.contains("lowers ") {
+            high <= 1.0
+        } else if words.contains("no significant difference") {
+            !shows_difference(low, high) && low > 0.899 && high < 1.101
+        } else {
+            words.contains("inconclusive")
+                && shows_difference(low, high) == words.contains("multiple comparisons")
+        };
+        assert!(is_right, "{sentence}");
     }
 }
 

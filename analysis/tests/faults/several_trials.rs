@@ -89,9 +89,9 @@ fn a_sweep_tells_the_clients_wait_from_the_election_and_plots_each_system() {
         }
     }
     let generated = paper(dir.path());
-    for text in [page(&dir), generated("latency-answer").replace('~', " ")] {
+    for text in [page(&dir), generated("subsections").replace('~', " ")] {
         let mut lines = text.lines();
-        let headline = lines.find(|line| line.contains("The write outage is 820 ms"));
+        let headline = lines.find(|line| line.contains("the write outage is "));
         let headline = headline.expect(&text);
         for expected in [
             "A new leader was detected after 1,200 ms with etcd.",
@@ -100,7 +100,7 @@ fn a_sweep_tells_the_clients_wait_from_the_election_and_plots_each_system() {
             assert!(headline.contains(expected), "{headline}");
         }
     }
-    let figures = generated("latency-figure");
+    let figures = generated("subsections");
     for expected in ["variant-0-t2", "variant-1-t3", "{fig:timeline}"] {
         assert!(figures.contains(expected), "{expected} in {figures}");
     }

@@ -51,7 +51,7 @@ fn only_a_second_that_ends_in_a_longer_outage_is_left_out() {
         assert_eq!(plotted(&dir, percentile), (vec![1.0, 3.0, 4.0], true));
     }
     assert!(page(&dir).contains(REASON));
-    assert!(paper(dir.path())("latency-figure").contains(REASON));
+    assert!(paper(dir.path())("subsections").contains(REASON));
 
     let all = (vec![1.0, 2.0, 3.0, 4.0], false);
     let seconds = [FAST, SLOW, RECOVERED, SLOW];
@@ -82,8 +82,9 @@ fn a_point_that_covers_several_seconds_is_left_out_too() {
 #[test]
 fn the_paper_omits_a_panel_with_two_points_and_its_note() {
     let dir = outage(1_100, 1_500, true, &[FAST, INTERRUPTED, RECOVERED]);
-    let figures = paper(dir.path())("latency-figure");
+    let figures = paper(dir.path())("subsections");
     let (_, caption) = figures.split_once("timeline.pdf").unwrap();
+    let (caption, _) = caption.split_once("\\end{figure}").unwrap();
     assert!(caption.contains("Throughput over time"), "{caption}");
     assert!(
         !caption.contains("p99") && !caption.contains(REASON),
@@ -121,8 +122,5 @@ fn the_paper_of_a_sweep_names_the_outage_once_if_its_faults_differ() {
     let dir = with_fault("kill", "leader", &[run(3, 1, 900), run(5, 1, 900)]);
     append_event(dir.path(), "2.5,kill,2,follower");
     let text = paper(dir.path())("abstract");
-    assert!(
-        text.contains("measures the write outage, through"),
-        "{text}"
-    );
+    assert!(text.matches("write outage").count() == 1, "{text}");
 }

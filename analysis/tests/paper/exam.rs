@@ -20,7 +20,7 @@ const PINNED_FILES: [&str; 10] = [
 ];
 
 #[test]
-fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_seven_lessons() {
+fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_eight_lessons() {
     let exam = crate::committed("exam");
     let generated = paper(&exam);
     let pinned = PINNED_FILES.map(|name| format!("==> {name} <==\n{}\n", generated(name)));
@@ -38,6 +38,11 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_seve
         assert!(generated("abstract").contains(expected), "{expected}");
     }
     let abstract_text = generated("abstract");
+    // The latency of the assignment's own workload comes in addition to the other numbers.
+    let (before, rest) = abstract_text.split_once("Latency is ").unwrap();
+    let (chat, after) = rest.split_once(").").unwrap();
+    assert!(chat.contains("(chat, ") && generated("conclusions").contains(chat));
+    let abstract_text = before.to_owned() + after;
     let words = abstract_text.split([' ', '~']);
     let numbers: Vec<_> = words
         .filter(|word| word.contains(char::is_numeric) && *word != "p99")
@@ -54,7 +59,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_seve
     }
     assert!(!threats.contains("telegraft-"), "a run's name: {threats}");
     let conclusions = generated("conclusions");
-    assert_eq!(conclusions.matches("\\item").count(), 7, "{conclusions}");
+    assert_eq!(conclusions.matches("\\item").count(), 8, "{conclusions}");
     for condition in ["After a leader crash", "faults of the stress test"] {
         assert!(conclusions.contains(condition), "{conclusions}");
     }

@@ -64,7 +64,7 @@ fn delays(root: &Path, name: &str) -> PathBuf {
 }
 
 /// Returns the names of the experiments, in the order of the paper.
-fn names(files: &BTreeMap<String, String>) -> Vec<&str> {
+pub(super) fn names(files: &BTreeMap<String, String>) -> Vec<&str> {
     let lines = files["experiments.tex"].lines();
     lines
         .filter_map(|line| {

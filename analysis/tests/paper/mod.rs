@@ -35,14 +35,18 @@ fn variant(system: System, transport: Transport, sends: u64) -> Variant {
     })
 }
 
-/// Writes the paper, and returns a reader of its generated files.
+/// Writes the paper, and returns a reader of its generated files. The name `subsections` gives those
+/// of all experiments.
 pub(crate) fn paper(results: &Path) -> impl Fn(&str) -> String + use<> {
-    let out = tempfile::tempdir().unwrap();
-    write_paper(&[results.to_owned()], out.path()).unwrap();
-    move |name| {
-        fs::read_to_string(out.path().join(format!("generated/{name}.tex")))
-            .unwrap()
-            .replace("\\allowbreak{}", "")
+    let files = subject::paper(&[results.to_owned()]);
+    move |name| match name {
+        "subsections" => {
+            let texts = experiments::names(&files).into_iter();
+            texts
+                .map(|name| files[&format!("experiment-{name}.tex")].as_str())
+                .collect()
+        }
+        name => files[&format!("{name}.tex")].clone(),
     }
 }
 
@@ -116,7 +120,7 @@ fn paper_with(
 }
 
 #[test]
-fn a_sweep_gets_its_set_up_tables_and_figures_but_no_findings() {
+fn a_sweep_of_two_settings_has_a_sentence_on_each_and_its_tables_and_figures() {
     let curve = |replicas: usize| {
         let points = [(4, 930, 1.0), (32, 4_650, 2.0), (256, 9_300, 8.0)];
         points.map(|(clients, sends, ms)| load(replicas, clients, sends * 3 / replicas as u64, ms))
@@ -125,26 +129,22 @@ fn a_sweep_gets_its_set_up_tables_and_figures_but_no_findings() {
         3,
         &[1, 3, 5].into_iter().flat_map(curve).collect::<Vec<_>>(),
     );
-    // A sweep has no main configuration, so no sentence picks a row.
-    for text in ["abstract", "speed-answer"].map(&generated) {
-        for expected in [
-            "clients (4, 32 and 256)",
-            "replicas (1, 3 and 5)",
-            "measures throughput",
-        ] {
-            assert!(text.contains(expected), "{expected} in {text}");
-        }
-        assert!(!text.contains("ops/s"), "{text}");
+    let text = generated("subsections");
+    for expected in [
+        "clients (4, 32 and 256)",
+        "replicas (1, 3 and 5)",
+        "to 256 clients (5 replicas, where the effect is largest) raises",
+        "Going from 1 replica to 5 replicas (",
+        "Response time vs throughput",
+        "41200",
+        "1650",
+        "tab:latency\\",
+    ] {
+        assert!(text.contains(expected), "{expected} in {text}");
     }
-    assert_eq!(generated("conclusions").matches("\\item").count(), 1);
-    let figures = generated("speed-figure");
-    assert!(figures.contains("Response time vs throughput"), "{figures}");
-    let tables = generated("speed-table");
-    assert!(
-        tables.contains("41200") && tables.contains("1650"),
-        "{tables}"
-    );
-    assert!(generated("latency-table").contains("tab:latency\\"));
+    for text in ["abstract", "conclusions"].map(&generated) {
+        assert_eq!(text.matches("Going from").count(), 1, "{text}");
+    }
 }
 
 #[test]
@@ -171,7 +171,7 @@ fn the_conclusions_follow_from_the_data() {
         (
             3,
             replicas(3, 1_860),
-            "to 3 replicas raises throughput by 100",
+            "to 3 replicas raises throughput 2$\\times$",
         ),
         (
             3,
@@ -233,7 +233,7 @@ fn an_election_time_is_not_called_the_timeout_if_that_is_unknown() {
     for column in ["election_min_ms", "election_max_ms"] {
         set_cells(&dir.path().join("runs.csv"), column, "", |line, _| line > 1);
     }
-    let answer = paper(dir.path())("elections-answer");
+    let answer = paper(dir.path())("subsections");
     let (_, times) = answer.split_once("The median election takes").unwrap();
     let (times, _) = times.split_once(" with ").unwrap();
     assert!(
@@ -247,7 +247,7 @@ fn the_first_of_several_directories_is_named_as_the_source_of_the_numbers() {
     let dir = tempfile::tempdir().unwrap();
     let paths = ["ours", "mine"].map(|name| dir.path().join(name));
     sweep(&paths[0], 3, &[load(3, 64, 930, 1.0)]);
-    sweep(&paths[1], 3, &[load(3, 8, 465, 1.0)]);
+    sweep(&paths[1], 3, &[load(5, 8, 465, 1.0)]);
     let origin = write_paper(&paths, &dir.path().join("paper"))
         .unwrap()
         .origin;
@@ -284,7 +284,8 @@ fn a_comparison_names_its_change_once() {
     };
     sweep(&results, 3, &[clients(1, 930), clients(4_096, 1_860)]);
     let markdown = report::write(&results).unwrap().markdown;
-    let expected = "The throughput is 2,750 ops/s with 1 client and 5,500 ops/s with 4,096 clients (difference: significant).";
+    let expected =
+        "Going from 1 client to 4,096 clients raises throughput from 2,750 to 5,500 ops/s (";
     assert!(markdown.contains(expected), "{markdown}");
 }
 

@@ -51,12 +51,12 @@ fn the_cost_of_replicas_and_its_cause_each_need_their_precondition() {
         let generated = paper(dir.path());
         let text = generated("conclusions");
         assert_eq!(
-            text.contains("lowers throughput"),
+            text.contains("replicas lowers throughput by"),
             has_cost,
             "{column}: {text}"
         );
         assert_eq!(
-            generated("abstract").contains("varies"),
+            generated("subsections").contains("varies"),
             !has_cost,
             "{column}"
         );
@@ -128,7 +128,7 @@ fn a_lower_bound_above_the_p10_is_unreliable() {
 fn a_delivery_paper_leads_with_delivery_latency() {
     let generated = paper(&crate::committed("delivery"));
     assert!(generated("abstract").contains("delivery latency"));
-    assert!(generated("latency-table").contains("tab:delivery"));
+    assert!(generated("subsections").contains("tab:delivery"));
 }
 
 fn other_workload(clients: usize) -> Variant {
@@ -177,8 +177,8 @@ fn a_sweep_with_a_missing_configuration_stays_a_sweep() {
     ]);
     let generated = paper(dir.path());
     assert!(generated("values").contains("IsSweep"));
-    assert!(generated("speed-table").contains("tab:results"));
-    assert!(generated("actors-answer").contains("no separate results"));
+    assert!(generated("subsections").contains("tab:results"));
+    assert!(generated("actors-answer").contains("No experiment of this report"));
 }
 
 #[test]

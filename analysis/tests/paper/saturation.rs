@@ -33,7 +33,7 @@ fn the_answer_follows_the_last_step_of_the_curve() {
             128,
             [13_950; 3],
             "has not saturated at 64 clients. Going from 64 to 128 clients \
-             (write-heavy) raises throughput by 50\\,\\%. Median latency goes from 1.00 ms to 2.00 ms.",
+             (write-heavy) raises throughput 1.5$\\times$. Median latency goes from 1.00 ms to 2.00 ms.",
         ),
         (128, [9_300; 3], "has saturated by 64 clients."),
         (128, [9_765; 3], "has saturated by 64 clients."),

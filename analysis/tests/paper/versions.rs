@@ -162,9 +162,11 @@ fn an_rtt_sweep_gets_a_plot_and_no_redundant_throughput_table() {
     });
     sweep(dir.path(), 3, &variants);
     let files = paper(&[dir.path().to_owned()]);
-    let figures = &files["latency-figure.tex"];
-    let tables = &files["speed-table.tex"];
-    assert!(figures.contains("Response time by added RTT"), "{figures}");
-    assert_eq!(tables.matches("\\toprule").count(), 1, "{tables}");
-    assert!(!tables.contains("tab:throughput"), "{tables}");
+    let [name] = super::experiments::names(&files)[..] else {
+        panic!("{}", files["experiments.tex"]);
+    };
+    let text = &files[&format!("experiment-{name}.tex")];
+    assert!(text.contains("Response time by added RTT"), "{text}");
+    assert!(!text.contains("\\ref{tab:throughput}"), "{text}");
+    assert!(!text.contains("\\ref{tab:summary}"), "{text}");
 }

@@ -46,7 +46,7 @@ fn replicas_by_rtt() -> [Variant; 4] {
 #[test]
 fn summary_and_page_have_the_peak_and_both_costs_of_replicas() {
     let (dir, draft) = reported(3, &replicas_by_rtt());
-    let in_paper = paper(&dir.path().join("results"))("conclusions");
+    let in_paper = paper(&dir.path().join("results"))("subsections");
     assert_has(&in_paper, &["tab:effects", "0.800", "0.099"]);
     assert!(!in_paper.contains("--metric"), "{in_paper}");
     for text in [draft.styled_summary(""), file(&dir, "report.html")] {
@@ -86,7 +86,7 @@ fn ratios_are_shown_on_both_sides_of_a_peak_and_null_has_no_peak() {
     let (_dir, draft) = reported(3, &variants);
     assert_has(
         answer(&draft, Question::Sweep),
-        &["2,750 ops/s with 1 client and 11,000 ops/s with 8 clients"],
+        &["from 1 client to 8 clients raises throughput from 2,750 to 11,000 ops/s"],
     );
     assert_has(
         &draft.report().markdown,
@@ -163,7 +163,7 @@ fn a_ratio_says_if_it_spans_directories() {
         (Question::Replicas, "90 %", |row| row.replicas = 5),
         (
             Question::Sweep,
-            "2,750 ops/s with 64 clients and 27",
+            "lowers throughput from 2,750 to 27",
             |row| row.clients = 128,
         ),
     ];
@@ -233,7 +233,7 @@ fn rows_with_invalid_trials_are_marked_and_give_no_peak() {
         },
     );
     let (dir, draft) = reported(5, &variants);
-    assert_has(answer(&draft, Question::Sweep), &["with 8 clients"]);
+    assert_has(answer(&draft, Question::Sweep), &["to 8 clients"]);
     for table in ["tables/summary.md", "tables/results.md"] {
         let text = file(&dir, table);
         let rows = text.lines().filter(|line| line.starts_with('|')).skip(2);
@@ -353,7 +353,7 @@ fn a_finding_quotes_the_results_even_if_the_paired_ratio_differs() {
     let (_dir, draft) = reported(3, &[lacks_first_trial, has_fast_first_trial]);
     assert_has(
         answer(&draft, Question::Sweep),
-        &["2,750 ops/s with 1 client and 12,800 ops/s with 64"],
+        &["from 2,750 to 12,800 ops/s (2× per trial"],
     );
 }
 
@@ -390,7 +390,7 @@ fn a_users_sweep_of_only_replicas_or_systems_gets_tables_and_one_comparison() {
             let text = draft.styled_summary("");
             assert_eq!(text.contains("Effects on throughput"), is_sweep, "{text}");
             assert_eq!(
-                answer(&draft, question).contains("5,500 ops/s with"),
+                answer(&draft, question).contains("from 2,750 to 5,500 ops/s"),
                 is_sweep,
                 "{text}"
             );
@@ -400,8 +400,9 @@ fn a_users_sweep_of_only_replicas_or_systems_gets_tables_and_one_comparison() {
             );
             let generated = paper(&dir.path().join("results"));
             let conclusions = generated("conclusions");
-            assert_eq!(generated("speed-table").contains("tab:results"), is_sweep);
-            assert_eq!(conclusions.contains("tab:effects"), is_sweep);
+            for label in ["tab:results", "tab:effects"] {
+                assert_eq!(generated("subsections").contains(label), is_sweep);
+            }
             if question == Question::Replicas {
                 assert_eq!(
                     conclusions.contains("from 3 to 5 replicas"),

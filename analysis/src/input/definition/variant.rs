@@ -128,6 +128,14 @@ impl Run {
             && other.lacks_length_of(self)
     }
 
+    /// Removes the warm-up and the duration from the run's variant.
+    pub(crate) fn forget_trial_length(&mut self) {
+        if !self.variant.trial_length.is_empty() {
+            self.variant.trial_length.clear();
+            self.set_derived(Setting::Variant, &self.variant.name());
+        }
+    }
+
     /// Names the warm-up and the duration, as far as they vary.
     pub(crate) fn trial_length(&self) -> &str {
         &self.variant.trial_length

@@ -51,6 +51,7 @@ pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> St
         )),
         has_caveats(results, experiments).then(|| CAVEATS.to_owned()),
     ])));
+    paragraphs.retain(|text| !text.content().is_empty());
     let text: String = paragraphs.iter().map(latex::paragraph).collect();
     format!(
         "\\begin{{abstract}}\n\\noindent {}\n\\end{{abstract}}\n",

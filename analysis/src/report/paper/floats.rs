@@ -174,8 +174,12 @@ pub(super) struct Labels {
 }
 
 impl Labels {
-    /// Takes a name, and returns whether it was free. A table's caption is a macro, so names that
-    /// give the same macro count as equal.
+    /// A table's caption is a macro, so names that give the same macro count as equal.
+    pub(super) fn is_free(&self, kind: &'static str, name: &str) -> bool {
+        !self.taken.contains(&(kind, macro_name(name)))
+    }
+
+    /// Takes a name, and returns whether it was free.
     fn take(&mut self, kind: &'static str, name: &str) -> bool {
         self.taken.insert((kind, macro_name(name)))
     }

@@ -181,18 +181,19 @@ fn claim_labels(
     experiments: &mut [Experiment<'_>],
 ) {
     let position = questions.directories.first().copied().unwrap_or(usize::MAX);
-    let mut owners = Vec::new();
-    for section in sections {
-        owners.push((position, "questions", &mut section.floats));
-    }
-    for experiment in experiments {
-        let position = experiment.report.directories[0];
-        owners.push((position, experiment.name, &mut experiment.floats));
-    }
-    owners.sort_by_key(|(position, ..)| *position);
+    let has_several = experiments.len() > 1 || !questions.directories.is_empty();
+    let earlier =
+        experiments.partition_point(|experiment| experiment.report.directories[0] < position);
+    let (earlier, later) = experiments.split_at_mut(earlier);
     let mut labels = Labels::default();
-    for (_, suffix, floats) in owners {
-        floats.claim_labels(&mut labels, suffix);
+    for experiment in earlier {
+        experiment.claim_labels(&mut labels, has_several);
+    }
+    for section in sections {
+        section.floats.claim_labels(&mut labels, "questions");
+    }
+    for experiment in later {
+        experiment.claim_labels(&mut labels, has_several);
     }
 }
 

@@ -7,7 +7,7 @@
 //! | `names.rs` | the name of an experiment's files |
 //! | `description.rs` | its heading, and what it varied |
 //! | `subsection.rs` | its text, figures and tables |
-//! | `question_floats.rs` | the figures and tables that the first experiment takes over from the questions |
+//! | `question_floats.rs` | the figures and tables that it takes over from the questions |
 
 pub(super) mod description;
 mod joining;
@@ -140,7 +140,7 @@ impl Part {
         let all_systems = if directories.len() == whole.sources.len() {
             whole.clone()
         } else if directories.is_empty() {
-            whole.with_only(|_| false)
+            Data::default()
         } else {
             let paths = directories.iter().map(|at| whole.sources[*at].path.clone());
             Data::read(&paths.collect::<Vec<_>>())?.with_percentiles(input.percentiles)
@@ -183,8 +183,10 @@ impl Part {
             union = union.of_main_system(input.data);
         }
         // Two experiments may have measured the same configuration, but no table pools their trials.
+        // Their trial lengths may differ, and make no variants of a workload.
         let Data { sources, runs, .. } = &mut union.shown;
         for run in runs {
+            run.forget_trial_length();
             let path = &sources[run.source].path;
             let has_run = |part: &Part| part.sources().iter().any(|source| source.path == *path);
             if let Some(nth) = experiments.iter().position(has_run) {

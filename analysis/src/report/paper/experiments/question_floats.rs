@@ -1,4 +1,5 @@
-//! Gives the first experiment the figures and tables that the paper's questions choose for it.
+//! Gives an experiment the figures and tables that the paper's questions choose for it, unless an
+//! earlier part of the paper has their labels.
 //!
 //! ⚠ Authors' texts refer to these by labels and file names such as `fig:speed-2`, which must keep
 //! their meaning.
@@ -6,7 +7,7 @@
 use super::PartReport;
 use crate::groups::metric::Metric;
 use crate::report::document::{Table, TableId};
-use crate::report::paper::floats::{Floats, NamedFigure};
+use crate::report::paper::floats::{Floats, Labels, NamedFigure};
 use crate::report::paper::questions::{self, PaperSection};
 use crate::report::sections::results::sweep;
 use crate::report::wording::cells::numbered;
@@ -22,7 +23,7 @@ const REPLACED_TABLES: [TableId; 4] = [
 /// The table of results also has these columns of the table of replicas.
 const REPLACED_COLUMNS: [&str; 3] = ["ops_per_s", "p50_ms", "p99_ms"];
 
-pub(super) fn take_over(floats: &mut Floats, report: &PartReport<'_>) {
+pub(super) fn take_over(floats: &mut Floats, report: &PartReport<'_>, labels: &Labels) {
     let sections = questions::on_measurements(report, true);
     let mut figures: Vec<NamedFigure> = sections
         .iter()
@@ -33,6 +34,7 @@ pub(super) fn take_over(floats: &mut Floats, report: &PartReport<'_>) {
     {
         figures.push(leading);
     }
+    figures.retain(|figure| labels.is_free("fig", &figure.name));
     for figure in figures {
         match floats
             .figures
@@ -45,7 +47,9 @@ pub(super) fn take_over(floats: &mut Floats, report: &PartReport<'_>) {
     }
     for section in sections {
         for table in section.floats.tables {
-            add_table(floats, table, report);
+            if labels.is_free("tab", &table.name) {
+                add_table(floats, table, report);
+            }
         }
         floats.blank_tables.extend(section.floats.blank_tables);
     }

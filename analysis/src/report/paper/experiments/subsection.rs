@@ -6,7 +6,7 @@ use super::{PartReport, description, question_floats};
 use crate::lists::present;
 use crate::report::document::{Block, Figure, Table, TableId, Text};
 use crate::report::output::table::latex::escape::escape;
-use crate::report::paper::floats::{Floats, NamedFigure, numbered_figures};
+use crate::report::paper::floats::{Floats, Labels, NamedFigure, numbered_figures};
 use crate::report::paper::latex::{GENERATED, paragraph};
 use crate::report::paper::method::directories_sentence;
 use crate::report::paper::questions;
@@ -40,13 +40,8 @@ pub(in crate::report::paper) fn experiments<'r>(
     let mut experiments = Vec::new();
     for ((name, report), heading) in names.iter().zip(reports).zip(&headings) {
         let is_unique = headings.iter().filter(|other| *other == heading).count() == 1;
-        let mut floats = floats(report);
-        // A table may float away from its subsection, and each has one that is called "Results".
-        if reports.len() > 1 || report.directories[0] > 0 {
-            for table in &mut floats.tables {
-                table.own_title = Some(format!("{} ({name})", table.title()));
-            }
-        }
+        let mut floats = Floats::new(figures(report), tables(report));
+        floats.add_all_parts(&report.document);
         experiments.push(Experiment {
             name,
             report,
@@ -60,15 +55,6 @@ pub(in crate::report::paper) fn experiments<'r>(
         });
     }
     experiments
-}
-
-fn floats(report: &PartReport<'_>) -> Floats {
-    let mut floats = Floats::new(figures(report), tables(report));
-    floats.add_all_parts(&report.document);
-    if report.directories[0] == 0 {
-        question_floats::take_over(&mut floats, report);
-    }
-    floats
 }
 
 /// Returns the timelines of the configurations with faults, and the report's other lead plots.
@@ -117,6 +103,22 @@ fn caveats_of(context: &Context<'_>) -> Vec<String> {
 impl Experiment<'_> {
     pub(in crate::report::paper) fn context(&self) -> &Context<'_> {
         &self.report.context
+    }
+
+    /// Completes the floats, and names them. With `is_one_of_several`, the titles of its tables name
+    /// the experiment, because a table may float away from its subsection.
+    pub(in crate::report::paper) fn claim_labels(
+        &mut self,
+        labels: &mut Labels,
+        is_one_of_several: bool,
+    ) {
+        question_floats::take_over(&mut self.floats, self.report, labels);
+        if is_one_of_several {
+            for table in &mut self.floats.tables {
+                table.own_title = Some(format!("{} ({})", table.title(), self.name));
+            }
+        }
+        self.floats.claim_labels(labels, self.name);
     }
 
     /// Returns the first finding with its caveats, and the set-up. It is read without the subsection.

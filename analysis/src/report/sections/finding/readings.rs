@@ -7,7 +7,9 @@ use crate::groups::faults::{any_lost_quorum, has_unknown_outage};
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, PooledValue};
 use crate::input::op::ALL;
-use crate::lists::present;
+use crate::input::run::Run;
+use crate::lists::{listed, present, span, text_if};
+use crate::number::sig3;
 use crate::report::sections::results::{failover, sweep};
 use crate::report::wording::context::Context;
 use crate::report::wording::{cpu_limit, election_timeouts, fault_times, phrases};
@@ -28,9 +30,8 @@ pub(super) fn recovery(context: &Context<'_>) -> Option<Finding> {
 
     let mut caveats = caveats(&groups);
     caveats.extend(failover::lost_quorum_for_abstract(context));
-    if groups.iter().any(|group| has_unknown_outage(group)) {
-        caveats.push(failover::UNKNOWN_OUTAGE.to_owned());
-    }
+    caveats.extend(unknown_outages(&groups));
+    caveats.extend(early_leaders(context, &with_outage));
     with_outage.retain(|group| failover::is_outage(group));
     let timeouts = election_timeouts::phrase(&with_outage);
     caveats.extend(timeouts.map(|timeouts| phrases::capitalized(&timeouts) + "."));
@@ -123,6 +124,28 @@ fn caveats(groups: &[&Group<'_>]) -> Vec<String> {
     }
     caveats.extend(marks(groups));
     caveats
+}
+
+/// Gives the gaps in writes that could not be judged.
+fn unknown_outages(groups: &[&Group<'_>]) -> Option<String> {
+    let unknown = groups.iter().filter(|group| has_unknown_outage(group));
+    let gaps_ms = unknown.flat_map(|group| group.per_trial(Run::gap_after_faults_ms));
+    let range = span(gaps_ms, sig3)?;
+    let reason = failover::UNKNOWN_OUTAGE;
+    Some(format!(
+        "{reason} The longest gap in writes was {range} ms."
+    ))
+}
+
+/// Says where an outage lasted much longer than its election.
+fn early_leaders(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
+    let times = groups.iter().filter_map(|group| {
+        let ms = sig3(failover::early_leader_ms(group)?);
+        let label = sweep::label(context, &[group], None);
+        Some(format!("{ms} ms") + &text_if(!label.is_empty(), format!(" with {label}")))
+    });
+    let times = listed(times, "and");
+    (!times.is_empty()).then(|| format!("A new leader was detected after {times}."))
 }
 
 /// Says what the benchmark's own waits add to the times, or take from them.

@@ -96,35 +96,42 @@ impl MetricChange {
             && matches!(self.verdict, Verdict::Significant | Verdict::Untested)
     }
 
-    /// For example `−31 %` and `95 % CI −35 to −27 %`. A narrow CI gets another digit, so that its
-    /// ends differ.
+    /// For example `−31 %` and `95 % CI −35 to −27 %`. A narrow CI gets further decimals, so that
+    /// its ends differ.
     fn size_and_interval(&self) -> [String; 2] {
-        let (unit, usual, precise): (_, Digits, Digits) = if self.is_factor() {
-            ("×", times, sig3)
-        } else {
-            (" %", signed_percent, precise_percent)
-        };
-        let value = self.ratio.value;
+        let unit = if self.is_factor() { "×" } else { " %" };
         let Some(range) = self.ratio.interval else {
-            return [usual(value) + unit, "too few trials for a CI".to_owned()];
+            let size = self.number(self.ratio.value, None) + unit;
+            return [size, "too few trials for a CI".to_owned()];
         };
-        let is_narrow = usual(range.low) == usual(range.high);
-        let digits = if is_narrow { precise } else { usual };
-        let ends = if is_narrow || self.is_factor() {
-            format!("{} to {}{unit}", digits(range.low), digits(range.high))
-        } else {
+        let ends = |decimals| [range.low, range.high].map(|end| self.number(end, decimals));
+        let mut precisions = [None, Some(1), Some(2)].into_iter();
+        let decimals = precisions
+            .find(|decimals| ends(*decimals)[0] != ends(*decimals)[1])
+            .flatten();
+        let interval = if decimals.is_none() && !self.is_factor() {
             range.as_changes()
+        } else {
+            ends(decimals).join(" to ") + unit
         };
-        [digits(value) + unit, format!("95 % CI {ends}")]
+        let size = self.number(self.ratio.value, decimals) + unit;
+        [size, format!("95 % CI {interval}")]
     }
-}
 
-/// Writes a ratio as a number.
-type Digits = fn(f64) -> String;
-
-/// Like [`signed_percent`], with three significant digits.
-fn precise_percent(ratio: f64) -> String {
-    let percent = Number::sig3((ratio - 1.0) * 100.0).apart_from(-100.0);
-    let rounded = Number::setting(percent.rounded());
-    text_if(rounded.to_string() != "0" && ratio > 1.0, "+") + &rounded.to_string()
+    /// Writes a ratio as a factor or as a change in percent, with these decimals or the usual ones.
+    fn number(&self, ratio: f64, decimals: Option<i32>) -> String {
+        match decimals {
+            None if self.is_factor() => times(ratio),
+            None => signed_percent(ratio),
+            Some(decimals) if self.is_factor() => Number {
+                value: ratio,
+                decimals,
+            }
+            .to_string(),
+            Some(decimals) => {
+                let value = (ratio - 1.0) * 100.0;
+                text_if(value > 0.0, "+") + &Number { value, decimals }.to_string()
+            }
+        }
+    }
 }

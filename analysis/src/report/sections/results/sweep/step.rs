@@ -1,5 +1,6 @@
 //! Chooses the two configurations that a finding on a setting compares.
 
+use telegraft_formats::results::ArrivalModel;
 use telegraft_formats::settings::Setting;
 
 use super::effects::{Effect, curve_effects, setting_effects};
@@ -196,7 +197,9 @@ impl<'c> Effects<'c> {
     /// Names the setting with a group's value.
     fn phrase(&self, group: &Group<'_>) -> String {
         match self.setting {
-            Setting::Rate => varied::phrase(Key::Of(Setting::Rate), group),
+            Setting::Rate if group.config().arrival != ArrivalModel::Trace => {
+                varied::phrase(Key::Of(Setting::Rate), group)
+            }
             setting => english::setting(setting, group.config()),
         }
     }
