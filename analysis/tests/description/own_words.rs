@@ -175,6 +175,20 @@ fn a_subtitle_replaces_only_the_description() {
 }
 
 #[test]
+fn a_subtitle_stays_a_paragraph_in_markdown() {
+    let experiment = Experiment::by_clients(&[]);
+    for (subtitle, line) in [
+        ("# of runs", r"\# of runs"),
+        ("1. try", r"1\. try"),
+        ("> 3", r"\> 3"),
+        ("1.5 s", "1.5 s"),
+    ] {
+        let table = text(&experiment.query(), &with_subtitle("p50", subtitle));
+        assert!(table.lines().any(|found| found == line), "{table}");
+    }
+}
+
+#[test]
 fn own_words_stay_text_and_do_not_reach_programs() {
     let experiment = Experiment::by_clients(&[]);
     let render = |format, has_own_words: bool| {

@@ -183,7 +183,7 @@ impl Text {
             Span::Emphasis(text) => format!("*{}*", escape(text)),
             Span::Table(id) => escape(id.title()),
         };
-        self.spans.iter().map(span).collect()
+        escape_block_marker(self.spans.iter().map(span).collect())
     }
 
     /// Returns the text without markup, on one line.
@@ -225,6 +225,20 @@ pub(crate) fn escape(text: &str) -> String {
         escaped.push(c);
     }
     escaped
+}
+
+/// Keeps Markdown from reading the start of a paragraph as a heading, a quotation, a list or a rule.
+fn escape_block_marker(mut text: String) -> String {
+    let first_word = text.split(' ').next().unwrap_or_default();
+    let after_digits = first_word.trim_start_matches(|c: char| c.is_ascii_digit());
+    let is_numbered = after_digits != first_word && matches!(after_digits, "." | ")");
+    let is_sign = !first_word.is_empty() && first_word.chars().all(|c| "#-+".contains(c));
+    if is_numbered {
+        text.insert(first_word.len() - 1, '\\');
+    } else if is_sign || text.starts_with('>') {
+        text.insert(0, '\\');
+    }
+    text
 }
 
 /// Replaces each old name that stands as whole words by its new one. The longest old name wins, and
