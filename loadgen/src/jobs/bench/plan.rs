@@ -260,6 +260,8 @@ mod tests {
     use std::fs;
 
     use telegraft_formats::results::ResultDir;
+    use telegraft_formats::settings::sites::WORLD;
+    use telegraft_formats::settings::{Setting, Value};
     use telegraft_formats::suite::Overrides;
     use telegraft_generator::engine::Stop;
 
@@ -356,6 +358,32 @@ replicas = [5]
             (run.planned.id.clone(), config_hash(&run))
         });
         hashed.collect()
+    }
+
+    #[test]
+    fn a_refusal_names_the_option_that_was_given() {
+        let for_etcd = Overrides {
+            systems: Some(vec![System::Etcd]),
+            ..Overrides::default()
+        };
+        let refusal = |overrides: &Overrides| match suite::load("send-only", overrides) {
+            Ok(suite) => runs_of(&suite).map(drop).expect_err("refused").to_string(),
+            Err(error) => error.to_string(),
+        };
+
+        let mut with_add = for_etcd.clone();
+        with_add.set_faults(vec![suite::parse_fault("at=1s,action=add").expect("right")]);
+        let said = refusal(&with_add);
+        assert!(
+            said.contains("etcd cannot have --fault action=add"),
+            "{said}"
+        );
+        assert!(!said.contains("write-heavy"), "{said}");
+
+        let mut with_sites = for_etcd;
+        with_sites.set(Setting::RoundTrips, &[Value::Word(WORLD)]);
+        let said = refusal(&with_sites);
+        assert!(said.contains("etcd cannot have --network world"), "{said}");
     }
 
     #[test]
