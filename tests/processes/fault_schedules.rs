@@ -138,6 +138,31 @@ async fn a_fault_after_the_loss_of_the_quorum_names_that_cause() {
 
 #[tokio::test]
 #[ignore = "slow: CI runs it"]
+async fn a_fault_without_a_follower_waits_until_an_earlier_one_ends() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let kills = "--fault at=200ms,action=kill,to=follower,for=1s ".repeat(3);
+    let arguments = format!("send-only --clients 2 --warmup 0s --duration 6s {kills}");
+    let faults: Vec<FaultRow> = rows(&bench(dir.path(), &arguments).await);
+    assert!(Some(faults[2].start_ms) >= faults[0].end_ms, "{faults:?}");
+}
+
+#[tokio::test]
+#[ignore = "slow: CI runs it"]
+async fn overlapping_replacements_that_lose_the_quorum_are_told_to_leave_more_time() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    // The round trips keep the first join from ending before the second kill.
+    let replacements = "--fault at=200ms,action=replace,to=follower ".repeat(3);
+    let bench = format!(
+        "bench send-only --clients 2 --rtt 100ms --warmup 0s --duration 1s {replacements} --out results"
+    );
+    let ended = run_in(dir.path(), &bench).await.exits_with(1);
+    ended.says(&["left no quorum", "more time between a `replace`"]);
+}
+
+#[tokio::test]
+#[ignore = "slow: CI runs it"]
 async fn an_outage_under_rare_writes_says_that_it_is_too_short() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

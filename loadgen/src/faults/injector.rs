@@ -50,6 +50,11 @@ pub enum FaultError {
     /// The fault that was scheduled for this time has no target, because no majority is left.
     #[error("the earlier faults left no quorum, so the fault at {0:?} found no target: {REMEDY}")]
     NoQuorum(Duration),
+    /// Likewise, while a killed replica still waits for its replacement.
+    #[error(
+        "the earlier faults left no quorum, so the fault at {0:?} found no target: use more --replicas, or leave more time between a `replace` and other faults"
+    )]
+    NoQuorumToReplace(Duration),
     /// The fault targets a follower, and none is running.
     #[error("a fault targets a follower, but no follower is running")]
     NoFollower,

@@ -124,7 +124,7 @@ pub(crate) async fn inject(
             }
         };
         let fault = &faults[index];
-        // While no replica leads, the fault waits, and earlier ones end on time.
+        // While it has no target, the fault waits, and earlier ones end on time.
         let deadline = window
             .to
             .max(Instant::now() + FIND_LEADER_TIMEOUT * timeout_factor + injection.injector.margin);
@@ -136,11 +136,16 @@ pub(crate) async fn inject(
         let target = match stop.unless_stopped(finding).await {
             None => break,
             Some(Ok(Some(target))) => target,
-            Some(Err(_timed_out)) if next_end.is_some() => {
+            Some(_) if next_end.is_some() => {
                 edges.extend(next_end.map(|retry_at| (retry_at, edge)));
                 continue;
             }
-            Some(_) if injection.has_lost_quorum() => return Err(FaultError::NoQuorum(fault.at)),
+            Some(_) if injection.has_lost_quorum() => {
+                return Err(match injection.changes.open_replacements() {
+                    0 => FaultError::NoQuorum(fault.at),
+                    _ => FaultError::NoQuorumToReplace(fault.at),
+                });
+            }
             Some(Ok(None)) => return Err(FaultError::NoFollower),
             Some(Err(_timed_out)) => return Err(FaultError::NoLeader(fault.at)),
         };

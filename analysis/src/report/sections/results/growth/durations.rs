@@ -86,9 +86,10 @@ fn idle_replicas_note(groups: &[&Group<'_>]) -> Option<Text> {
     let has_idle_replica = |group: &&Group<'_>| {
         group.config().targets != Targets::Leader && !per_trial(group, &[Task::Join]).is_empty()
     };
-    groups.iter().any(has_idle_replica).then(|| {
-        Text::plain("Added replicas get no clients, unless the clients send to the leader.")
-    })
+    groups
+        .iter()
+        .any(has_idle_replica)
+        .then(|| Text::plain("Clients keep their replicas, so additional replicas get no clients."))
 }
 
 /// Gives the longest time of these tasks in any trial: `takes up to 1.04 s`, or
