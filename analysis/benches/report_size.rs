@@ -34,6 +34,15 @@ fn workloads(nth: usize) -> fixtures::Variant {
     })
 }
 
+/// Three settings that change together, so that no two configurations share a curve.
+fn diagonal(nth: usize) -> fixtures::Variant {
+    Box::new(move |row: &mut RunRow| {
+        row.message_bytes = 64 + nth;
+        row.rtt_us = Some(1_000 * nth as u64);
+        row.sync_time_us = Some(100 * nth as u64);
+    })
+}
+
 fn measure(criterion: &mut Criterion, name: &str, variant: fn(usize) -> fixtures::Variant) {
     let mut group = criterion.benchmark_group(name);
     group.sample_size(10).sampling_mode(SamplingMode::Flat);
@@ -53,6 +62,7 @@ fn measure(criterion: &mut Criterion, name: &str, variant: fn(usize) -> fixtures
 fn reports(criterion: &mut Criterion) {
     measure(criterion, "report_of_sweep", sweep);
     measure(criterion, "report_of_workloads", workloads);
+    measure(criterion, "report_of_diagonal", diagonal);
 }
 
 criterion_group!(benches, reports);

@@ -39,11 +39,25 @@ pub(crate) fn grouped_by_fit<T>(
     items: impl IntoIterator<Item = T>,
     fits: impl Fn(&[T], &T) -> bool,
 ) -> Vec<Vec<T>> {
+    grouped_by_key_and_fit(items, |_| (), fits)
+}
+
+/// Like [`grouped_by_fit`], but an item tries only the groups whose items have its `key`.
+pub(crate) fn grouped_by_key_and_fit<T, K: Eq + Hash>(
+    items: impl IntoIterator<Item = T>,
+    key: impl Fn(&T) -> K,
+    fits: impl Fn(&[T], &T) -> bool,
+) -> Vec<Vec<T>> {
     let mut groups: Vec<Vec<T>> = Vec::new();
+    let mut indexes_by_key: HashMap<K, Vec<usize>> = HashMap::new();
     for item in items {
-        match groups.iter_mut().find(|group| fits(group, &item)) {
-            Some(group) => group.push(item),
-            None => groups.push(vec![item]),
+        let indexes = indexes_by_key.entry(key(&item)).or_default();
+        match indexes.iter().find(|at| fits(&groups[**at], &item)) {
+            Some(at) => groups[*at].push(item),
+            None => {
+                indexes.push(groups.len());
+                groups.push(vec![item]);
+            }
         }
     }
     groups

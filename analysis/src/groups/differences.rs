@@ -126,6 +126,9 @@ pub(crate) fn are_comparable(one: &Group<'_>, other: &Group<'_>, changed: &[Sett
 /// Names the trial lengths that a ratio or a line may mix. Returns `None` if no comparison needs
 /// two lengths.
 pub(crate) fn trial_length_warning(groups: &[&Group<'_>]) -> Option<String> {
+    if distinct(groups.iter().map(|group| group.runs[0].trial_length())).len() < 2 {
+        return None;
+    }
     let mut groups = groups.to_vec();
     groups.sort_by_key(|group| group.directory());
     let mut lengths = Vec::new();

@@ -11,7 +11,7 @@ use super::settings::Aspect;
 
 /// What two configurations must share to differ only in some free settings. The exact rule is
 /// [`differ_only_in_settings`].
-#[derive(Debug, PartialEq, Eq, Hash)]
+#[derive(Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct FixedValues<'c> {
     workload: &'c str,
     system: &'c str,
@@ -21,10 +21,13 @@ pub(crate) struct FixedValues<'c> {
 
 impl<'c> FixedValues<'c> {
     pub(crate) fn of(group: &'c Group<'_>, free: &[Setting]) -> Self {
-        assert!(
-            !free.contains(&Setting::System),
-            "two systems need not have the same settings"
-        );
+        // Two systems need not have the same settings.
+        if free.contains(&Setting::System) {
+            return FixedValues {
+                workload: &group.config().workload,
+                ..FixedValues::default()
+            };
+        }
         let is_fixed = |aspect: Aspect| match aspect {
             // The exact rule sometimes lets these differ.
             Aspect::WarmUp | Aspect::Connections | Aspect::Of(Setting::Variant) => false,

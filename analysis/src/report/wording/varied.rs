@@ -13,7 +13,7 @@ use crate::groups::key::Key;
 use crate::groups::neighbours::FixedValues;
 use crate::input::data::Data;
 use crate::input::system::is_default;
-use crate::lists::{distinct, grouped_by, grouped_by_fit, join_non_empty};
+use crate::lists::{distinct, grouped_by, grouped_by_fit, grouped_by_key_and_fit, join_non_empty};
 
 /// A setting is swept if at least a third of the configurations lie on its curves. A rarer one is
 /// only a secondary experiment of a larger suite.
@@ -164,7 +164,8 @@ fn curves(groups: &[Group<'_>], compared: &[usize], setting: Setting) -> Vec<Vec
     compared.sort_by_key(|at| !is_default(groups[*at].config()));
     let fits =
         |curve: &[usize], at: &usize| share_curve(&groups[curve[0]], &groups[*at], setting, groups);
-    let mut curves = grouped_by_fit(compared, fits);
+    let fixed_values = |at: &usize| FixedValues::of(&groups[*at], &[setting]);
+    let mut curves = grouped_by_key_and_fit(compared, fixed_values, fits);
     // A point that has joined the curve of another trial length stays on that of its own too.
     let mut joined: Vec<usize> = Vec::new();
     for curve in &curves {
@@ -180,7 +181,11 @@ fn curves(groups: &[Group<'_>], compared: &[usize], setting: Setting) -> Vec<Vec
             .collect();
         curve.extend(fitting);
         // Keep the first group of each value.
-        let by_value = grouped_by_fit(curve.drain(..), |same, at| value(same[0]) == value(*at));
+        let by_value = grouped_by_key_and_fit(
+            curve.drain(..),
+            |at| value(*at).map(|value| value.to_string()),
+            |same, at| value(same[0]) == value(*at),
+        );
         curve.extend(by_value.iter().map(|same| same[0]));
         curve.sort_by(|one, other| Key::Of(setting).order(&groups[*one], &groups[*other]));
     }
@@ -192,14 +197,11 @@ fn curves(groups: &[Group<'_>], compared: &[usize], setting: Setting) -> Vec<Vec
 /// their directories. ⚠ They have the same macro name and write-up key, which the first one gets.
 pub(crate) fn first_directory_first<'c, 'a>(mut groups: Vec<&'c Group<'a>>) -> Vec<&'c Group<'a>> {
     let derived = [Setting::Fault, Setting::Variant];
-    let candidates = grouped_by(0..groups.len(), |at| FixedValues::of(groups[*at], &derived));
-    let are_namesakes = |same: &[usize], at: &usize| {
-        differ_only_in_settings(groups[same[0]], groups[*at], &derived)
-    };
-    let namesakes: Vec<Vec<usize>> = candidates
-        .into_iter()
-        .flat_map(|positions| grouped_by_fit(positions, are_namesakes))
-        .collect();
+    let namesakes = grouped_by_key_and_fit(
+        0..groups.len(),
+        |at| FixedValues::of(groups[*at], &derived),
+        |same, at| differ_only_in_settings(groups[same[0]], groups[*at], &derived),
+    );
     for positions in namesakes {
         let mut sorted: Vec<&Group<'_>> = positions.iter().map(|at| groups[*at]).collect();
         sorted.sort_by_key(|group| group.directory());

@@ -16,7 +16,7 @@ use crate::input::op::Op;
 use crate::input::run::{P50, P99};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, estimate};
-use crate::report::wording::context::{Context, kind_of_trials};
+use crate::report::wording::context::{Context, by_workload, kind_of_trials};
 use crate::report::wording::phrases;
 
 const READ_CAPTION: &str = "\
@@ -42,30 +42,46 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, '
     let mut pairs = Vec::new();
     let mut may_differ: Vec<Setting> = Setting::except_system_and_replicas().collect();
     may_differ.retain(|setting| *setting != Setting::Rate);
-    let neighbours = Neighbours::among(&context.groups, &may_differ);
-    for group in context.select(|group| !group.is_null_system()) {
-        let nearest = (1..=MAX_CHANGES).find_map(|count| {
-            let earlier = neighbours.of(group).take_while(|base| *base != group);
-            earlier
-                .map(|base| (base, changes(group, base)))
-                .find(|(_, changes)| changes.len() == count)
-        });
-        if let Some((base, changes)) = nearest {
-            pairs.push(SettingChange {
-                group,
-                base,
-                id: changes.join(", "),
-            });
+    for same_workload in by_workload(&context.groups) {
+        let varying = varying_aspects(same_workload);
+        for (at, group) in same_workload.iter().enumerate() {
+            let has_changes = |base: &Group<'_>, count: usize| {
+                let differs = |column: &&usize| group.settings[**column] != base.settings[**column];
+                varying.iter().filter(differs).count() == count
+                    && differ_only_in_settings(group, base, &may_differ)
+            };
+            let earlier = &same_workload[..at];
+            let nearest = (1..=MAX_CHANGES)
+                .find_map(|count| earlier.iter().find(|base| has_changes(base, count)));
+            if let Some(base) = nearest
+                && !group.is_null_system()
+            {
+                let id = changes(group, base).join(", ");
+                pairs.push(SettingChange { group, base, id });
+            }
         }
     }
     pairs
 }
 
+/// Whether a difference in this aspect is a change of its own. The number of connections follows
+/// the number of clients in a closed loop.
+fn is_change(aspect: Aspect) -> bool {
+    aspect != Aspect::Connections
+}
+
+/// Returns the positions in `Group::settings` at which some of these groups have a change.
+fn varying_aspects(groups: &[Group<'_>]) -> Vec<usize> {
+    let first = &groups[0].settings;
+    let varies = |at: &usize| groups.iter().any(|group| group.settings[*at] != first[*at]);
+    let changes = (0..first.len()).filter(|at| is_change(first[*at].0));
+    changes.filter(varies).collect()
+}
+
 /// Names each setting in which `group` differs from `base`.
 fn changes(group: &Group<'_>, base: &Group<'_>) -> Vec<String> {
-    // The number of connections follows the number of clients in a closed loop.
     changed(&group.settings, &base.settings)
-        .filter(|(aspect, ..)| *aspect != Aspect::Connections)
+        .filter(|(aspect, ..)| is_change(*aspect))
         .map(|(name, new, old)| format!("{name} {new} instead of {old}"))
         .collect()
 }

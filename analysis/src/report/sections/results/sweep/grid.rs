@@ -8,8 +8,9 @@ use crate::groups::differences::share_curve;
 use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
+use crate::groups::neighbours::FixedValues;
 use crate::input::op::ALL;
-use crate::lists::{distinct, grouped_by_fit};
+use crate::lists::{distinct, grouped_by_fit, grouped_by_key_and_fit};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
@@ -18,7 +19,7 @@ use crate::report::wording::varied::{Varied, phrase};
 
 /// Returns the main metric of a sweep over several keys. The setting with the fewest values has the
 /// columns.
-pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
+pub(crate) fn table<'c>(context: &'c Context<'c>) -> Option<Table> {
     let value_count = |varied: &&Varied| varied.value_count(&context.groups);
     let candidates = context.swept().filter(|varied| value_count(varied) > 1);
     let column_setting = candidates.min_by_key(|varied| {
@@ -74,7 +75,8 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
     if cpu_limit::affects(metric) {
         table.cpu_limit = cpu_limit::note(&groups);
     }
-    let rows = grouped_by_fit(groups, |row, group| {
+    let fixed_values = |group: &&'c Group<'c>| FixedValues::of(group, &[setting]);
+    let rows = grouped_by_key_and_fit(groups, fixed_values, |row, group| {
         // A row's first cells name its variant.
         let has_other_variant = keys.contains(&Key::Of(Setting::Variant))
             && Setting::Variant.varies([row[0].config(), group.config()]);
