@@ -164,9 +164,9 @@ async fn impossible_changes_are_refused() {
     let free = free.as_str();
     for (arguments, why) in [
         (&["remove", "1"][..], "this is the last voter"),
-        (&["remove", "2"], "node 2 is not a member"),
+        (&["remove", "2"], "replica 2 is not a member"),
         (&["promote", "2"], "replica 2 is not a member"),
-        (&["transfer", "2"], "node 2 is not a voter"),
+        (&["transfer", "2"], "replica 2 is not a voter"),
         (
             &["add-learner", "2", "--peer", &peer],
             "replica 1 has this address",

@@ -93,16 +93,18 @@ pub enum ChangeRefused {
     #[error("this is the last voter: a cluster needs one")]
     LastVoter,
     /// There is no such member.
-    #[error("node {0} is not a member")]
+    #[error("replica {0} is not a member")]
     NoSuchMember(NodeId),
     /// There is no such voter.
-    #[error("node {0} is not a voter")]
+    #[error("replica {0} is not a voter")]
     NoSuchVoter(NodeId),
-    /// The node is not a learner, and only a learner can become a voter.
-    #[error("node {0} is not a learner: add it as one first, so that it can catch up")]
+    /// The replica is not a learner, and only a learner can become a voter.
+    #[error("replica {0} is not a learner: add it as one first, so that it can catch up")]
     NoLearner(NodeId),
     /// The learner lacks too many entries.
-    #[error("node {id} lacks {entries} entries of the log: it cannot vote before it has caught up")]
+    #[error(
+        "replica {id} lacks {entries} entries of the log: it cannot vote before it has caught up"
+    )]
     Behind {
         /// The learner.
         id: NodeId,
@@ -110,7 +112,7 @@ pub enum ChangeRefused {
         entries: LogIndex,
     },
     /// Another member has this address.
-    #[error("node {0} has this address")]
+    #[error("replica {0} has this address")]
     AddressTaken(NodeId),
     /// The cluster has as many members as it may have.
     #[error("a cluster has {MAX_MEMBERS} members at most")]

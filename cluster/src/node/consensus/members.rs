@@ -11,7 +11,8 @@ use crate::node::shared::state::Roster;
 use crate::raft::{ChangeRefusal, Configuration, LogIndex, NodeId, Role, Status, Term};
 use crate::time::Time;
 
-/// How many entries a learner may still lack when it becomes a voter. It stores that many in a fraction of a second.
+/// How many entries a learner may still lack when it becomes a voter. Their size does not count, so on a slow link
+/// it may need more than a second to store them.
 const MAX_PROMOTION_LAG: u64 = 1_000;
 
 /// A change that waits until the replicas which it needs have answered a round. ⚠ An answer from before the request is not

@@ -222,8 +222,7 @@ async fn receive_frames(
 /// their frames are dropped if their mailboxes are full.
 async fn deliver(local: &Local, from: NodeId, frame: Frame, promise: &mut Duration) -> bool {
     let context = &local.context;
-    let to_consensus = async |input| context.lanes.peers.send(input).await.is_err();
-    let dropped = match frame {
+    let delivered = match frame {
         Frame::Raft(message) => {
             let campaigns = matches!(message.body, Body::RequestVote { pre_vote: true, .. });
             if campaigns && context.shared.is_stranger(from) {
@@ -236,7 +235,7 @@ async fn deliver(local: &Local, from: NodeId, frame: Frame, promise: &mut Durati
                 promise: *promise,
                 is_repeat: false,
             };
-            to_consensus(input).await
+            to_consensus(local, input).await
         }
         Frame::Applied { index, digest } => local
             .applier_requests
@@ -245,28 +244,35 @@ async fn deliver(local: &Local, from: NodeId, frame: Frame, promise: &mut Durati
                 index,
                 digest,
             })
-            .is_err(),
+            .or(Err(Dropped)),
         Frame::Diverged { index } => {
             context.shared.set_diverged(index);
-            false
+            Ok(())
         }
-        Frame::Transfer(message) => local.transfers.try_send((from, message)).is_err(),
+        Frame::Transfer(message) => local.transfers.try_send((from, message)).or(Err(Dropped)),
         Frame::StaleCopy(to) => {
             member_status::mark_stale_copy(local, from, to);
-            to_consensus(Input::StaleCopy(to)).await
+            to_consensus(local, Input::StaleCopy(to)).await
         }
-        Frame::Disk { is_full } => to_consensus(Input::Disk { from, is_full }).await,
-        Frame::ReadHangs => to_consensus(Input::ReadHangs(from)).await,
+        Frame::Disk { is_full } => to_consensus(local, Input::Disk { from, is_full }).await,
+        Frame::ReadHangs => to_consensus(local, Input::ReadHangs(from)).await,
         Frame::Timeout(shortest) => {
             *promise = shortest.min(LONGEST_PROMISE);
-            false
+            Ok(())
         }
         Frame::Directories(theirs) => {
             return directories::learn(local, from, theirs);
         }
     };
-    if dropped {
+    if delivered.is_err() {
         context.metrics.drop_frame("mailbox");
     }
     true
+}
+
+/// A frame has not reached its actor, whose mailbox is full or closed.
+struct Dropped;
+
+async fn to_consensus(local: &Local, input: Input) -> Result<(), Dropped> {
+    local.context.lanes.peers.send(input).await.or(Err(Dropped))
 }
