@@ -194,7 +194,12 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         () = interrupts.next() => return Ok(Exit::Done),
         started = LocalCluster::start_with(options, extras) => started?,
     };
-    let absent: BTreeMap<u64, String> = cluster.ended().into_iter().collect();
+    let mut absent: BTreeMap<u64, String> = cluster.ended().into_iter().collect();
+    for id in cluster.withheld_at_start() {
+        let reason =
+            format!("replica {id} was not started, because it cannot use what is in node-{id}");
+        absent.insert(*id, reason);
+    }
     let mut running = cluster.replicas();
     running.retain(|replica| !absent.contains_key(&replica.id));
     let printed = print_header(args.format).and_then(|()| print(&running, args.format));

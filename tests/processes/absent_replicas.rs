@@ -1,5 +1,7 @@
 //! Tests restarts of `telegraft cluster --data-dir` after replicas have lost their data.
 
+mod restores;
+
 use std::fs::{self, File};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -125,18 +127,16 @@ impl Stored {
         stop(launched).await;
     }
 
-    /// Lets replicas 1 and 2 lose their data and bootstrap again, as they do under an earlier version, and corrupts replica 3.
+    /// Lets replicas 1 and 2 lose their data and bootstrap again, while replica 3 and its directory are away.
     async fn bootstrap_majority_again(&self) {
         self.empty(1);
         self.empty(2);
-        self.corrupt(3);
-        // Without this record, replicas 1 and 2 bootstrap.
-        let record = self.replica_dir(3).join("peers.json");
-        let aside = self.dir.path().join("peers.json");
-        fs::rename(&record, &aside).expect("it exists");
-        self.refuses_to_start().await.says(&["have not met"]);
+        self.move_away(3);
+        let started = self.start_with_slow_replica("exit 1").await;
+        let error = started.expect_err("replica 3 fails").to_string();
+        assert!(error.contains("have not met"), "{error}");
         assert!(self.replica_dir(1).join("log").exists());
-        fs::rename(&aside, &record).expect("it exists");
+        self.put_back(&[3]);
     }
 
     /// Starts the cluster as the command does. Replica 3 first runs the shell command `delay`, as if its log were long.
@@ -277,8 +277,9 @@ async fn emptied_replicas_that_have_bootstrapped_again_are_no_majority_and_the_a
     let mut stored = Stored::stopped().await;
     stored.back_up(3);
     stored.bootstrap_majority_again().await;
+    stored.corrupt(3);
     let refused = stored.refuses_to_start().await;
-    refused.says(&["have not met", "Move all node-<id> directories out"]);
+    refused.says(&["cannot be used", "Move all node-<id> directories out"]);
 
     stored.restore(3).await;
     let launched = stored.serves_with(&[3]).await;
@@ -291,7 +292,16 @@ async fn emptied_replicas_that_have_bootstrapped_again_are_no_majority_and_the_a
 async fn emptied_replicas_wait_for_a_replica_that_finds_its_corruption_late() {
     let stored = Stored::stopped().await;
     stored.bootstrap_majority_again().await;
-    let started = stored.start_with_slow_replica("sleep 8").await;
+    // Without this record, the directories do not show that they belong to two clusters.
+    fs::remove_file(stored.replica_dir(3).join("peers.json")).expect("it exists");
+    // The log is still intact when the launcher reads it.
+    let (segment, offset) = find(&stored.replica_dir(3), "first message", false);
+    let corrupt = stored.dir.path().join("corrupt");
+    fs::copy(&segment, &corrupt).expect("it exists");
+    flip_a_bit(&corrupt, offset);
+    let (corrupt, segment) = (corrupt.display(), segment.display());
+    let delay = format!("sleep 8 && mv '{corrupt}' '{segment}'");
+    let started = stored.start_with_slow_replica(&delay).await;
     let error = started.expect_err("the majority is empty").to_string();
     assert!(error.contains("have not met"), "{error}");
 }
@@ -322,9 +332,9 @@ async fn without_a_majority_the_advice_recovers_from_the_survivor() {
     stored.empty(1);
     stored.corrupt(2);
     let refused = stored.refuses_to_start().await;
-    let survivor = refused.stderr.lines().last().expect("an error").trim();
-    assert!(survivor.ends_with("node-3"), "{refused:?}");
-    let recover = ["recover", "--data-dir", survivor, "--yes"];
+    refused.says(&["recover from node-3"]);
+    let survivor = stored.replica_dir(3).display().to_string();
+    let recover = ["recover", "--data-dir", &survivor, "--yes"];
     let recovered = run(&recover).await.exits_with(0);
     for advice in ["move the other node-<id> directories", "admin add --target"] {
         assert!(recovered.stdout.contains(advice), "{recovered:?}");
@@ -366,7 +376,7 @@ async fn an_only_member_that_joined_later_restarts_but_never_bootstraps() {
 
     stored.empty(4);
     let refused = stored.refuses_to_start().await;
-    refused.says(&["there is no data directory"]);
+    refused.says(&["No majority"]);
     assert!(!stored.replica_dir(4).exists());
 }
 

@@ -292,7 +292,8 @@ fn take_lock(disk: &dyn Disk, dir: &Path) -> Result<DirectoryLock, IdentityError
     }
 }
 
-fn has_log(disk: &dyn Disk, dir: &Path) -> Result<bool, IdentityError> {
+/// Whether the data directory `dir` has a log segment.
+pub(crate) fn has_log(disk: &dyn Disk, dir: &Path) -> Result<bool, IdentityError> {
     let log = dir.join(LOG);
     match disk.list(&log) {
         Ok(names) => Ok(names.iter().any(|name| parse_file_name(name).is_some())),

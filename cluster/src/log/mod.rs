@@ -81,7 +81,7 @@ pub(crate) use ballast::{Ballast, FreeSpace};
 pub use check::Check;
 pub use checkpoint::{Checkpoint, CheckpointError, CheckpointFile, NewCheckpoint};
 pub use identity::{DirectoryLock, Identity, IdentityError};
-pub(crate) use identity::{descends_from, have_same_origin};
+pub(crate) use identity::{descends_from, has_log, have_same_origin};
 pub use index::Beginning;
 pub use known_peers::KnownPeers;
 pub(crate) use lease_note::LeaseNote;

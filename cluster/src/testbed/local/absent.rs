@@ -1,27 +1,19 @@
 //! Restarts a cluster without the replicas that fail to start, for [`Extras::needs_only_majority`](super::Extras).
 //!
-//! ⚠ Emptied replicas that bootstrap again can elect a leader, and serve an empty chat. Two rules prevent that. Both use
-//! `peers.json`, in which a replica records the peers that it has met.
-//!
-//! 1. A replica that a peer has met does not get `--bootstrap`. So an emptied replica fails, and stays empty.
-//! 2. A majority of the voters must have met every replica that does not serve. This finds emptied replicas that another
-//!    launcher has bootstrapped: a replica with the old data refuses them, so they cannot have met it. The start
-//!    waits for such a replica while it runs, because it may need a long time to find that its log is corrupt.
+//! `restart/` has refused what the directories show, but a replica may find its corruption only later. ⚠ If the others are
+//! emptied replicas that have bootstrapped again, they would then serve an empty chat. So a majority of the voters must have
+//! met every replica that does not serve: a replica with the old data refuses emptied ones, so they cannot have met it.
+//! The start waits for such a replica while it runs, because it may need a long time to find that its log is corrupt.
 
 use std::sync::Arc;
 
 use super::probe::{Health, Progress};
+use super::restart::RESTORE_ADVICE;
 use super::{LocalCluster, LocalError, Member, layout};
 use crate::env::FsDisk;
 use crate::http::NodeStatus;
 use crate::log::KnownPeers;
 use crate::raft::NodeId;
-
-/// The advice if no running replica has the data.
-const RESTORE_ADVICE: &str = "start a new cluster with another --data-dir, or restore a backup:
-  1. Move all node-<id> directories out of the data directory. Keep them: they may hold messages that the backup lacks.
-  2. Put the backup in the place of its replica's directory, and run `telegraft recover --data-dir DIR --yes` for it.
-  3. Start the cluster again.";
 
 impl LocalCluster {
     /// The replicas that this start has found not to be members any more, as after
@@ -31,19 +23,17 @@ impl LocalCluster {
         &self.retired_at_start
     }
 
-    /// Whether a founder may create its data directory (rule 1). The record of a removed replica
-    /// counts too. An unreadable record may name the founder, so it forbids that.
-    pub(super) fn may_bootstrap(&self, id: NodeId) -> bool {
-        let has_never_met = |other: NodeId| self.has_met(other, id) == Some(false);
-        !self.extras.needs_only_majority || self.known.ids().into_iter().all(has_never_met)
+    /// The members that this start has left stopped, because they cannot use their directories.
+    #[doc(hidden)]
+    pub fn withheld_at_start(&self) -> &[NodeId] {
+        &self.withheld_at_start
     }
 
-    /// Whether the data directory of replica `id` has a record of `peer`; none if `peers.json` is
-    /// unreadable.
-    fn has_met(&self, id: NodeId, peer: NodeId) -> Option<bool> {
+    /// Whether the data directory of replica `id` has a readable record of `peer`.
+    fn has_met(&self, id: NodeId, peer: NodeId) -> bool {
         let directory = layout::replica_dir(&self.options.data_dir, id);
-        let known = KnownPeers::load(Arc::new(FsDisk), &directory).ok()?;
-        Some(known.directories().contains_key(&peer))
+        let known = KnownPeers::load(Arc::new(FsDisk), &directory);
+        known.is_ok_and(|known| known.directories().contains_key(&peer))
     }
 
     /// Fails if replicas have ended, and the start cannot succeed without them.
@@ -65,7 +55,7 @@ impl LocalCluster {
             }
         }
         let remedy = if survivors.is_empty() {
-            RESTORE_ADVICE.to_owned()
+            format!("start a new cluster with another --data-dir, or {RESTORE_ADVICE}")
         } else {
             format!(
                 "run `telegraft recover --data-dir DIR` for each directory below, and follow its advice. Before you start \
@@ -79,7 +69,7 @@ impl LocalCluster {
         )))
     }
 
-    /// Decides whether the cluster of `leader` may serve without the replicas that do not (rule 2). Returns false while that
+    /// Decides whether the cluster of `leader` may serve without the replicas that do not. Returns false while that
     /// depends on a replica that is still starting, unless the time `is_over`. Retires the replicas that have ended and are not
     /// members any more.
     pub(super) async fn accept_absent(
@@ -127,7 +117,7 @@ impl LocalCluster {
     fn has_majority_met(&self, leader: &NodeStatus, others: &[NodeId]) -> bool {
         self.is_running_majority(leader, |voter| {
             let mut others = others.iter().filter(|id| **id != voter.replica.id);
-            others.all(|id| self.has_met(voter.replica.id, *id) == Some(true))
+            others.all(|id| self.has_met(voter.replica.id, *id))
         })
     }
 

@@ -78,11 +78,7 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
                     .into_iter()
                     .filter(|other| other.id != id);
                 let urls: Vec<String> = others.map(|other| other.url).collect();
-                let are_all_lost = extras.needs_only_majority
-                    && members
-                        .iter()
-                        .all(|member| !member.replica.data_dir.exists());
-                if urls.is_empty() || are_all_lost {
+                if urls.is_empty() {
                     // There is no cluster to join. The replica has its cluster in its log, or fails at once.
                     // ⚠ With `--bootstrap`, an emptied one would serve an empty chat.
                     command.args(["--peers", &format!("{id}={}", member.replica.peer)]);
@@ -98,7 +94,7 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
                     .args(["--peers", &peers.join(",")])
                     // `--bootstrap` only affects an empty directory. If a replica has lost its data, its peers refuse
                     // it.
-                    .args(cluster.may_bootstrap(id).then_some("--bootstrap"))
+                    .args(member.may_bootstrap.then_some("--bootstrap"))
                     .args(extras.cluster_id.iter().flat_map(|id| ["--cluster-id", id]));
             }
             command
@@ -135,7 +131,8 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
             }
             if extras.needs_only_majority {
                 // A restored replica does not know the ids that were used after its backup.
-                command.args(known.removed.iter().map(|id| format!("--used-id={id}")));
+                let used_ids = known.removed.iter().chain(&cluster.unused_ids);
+                command.args(used_ids.map(|id| format!("--used-id={id}")));
             }
             command.args(&extras.arguments);
         }

@@ -25,7 +25,7 @@ impl LocalCluster {
     /// If there is no free port, if the replica cannot be started, or if the cluster is in network namespaces.
     pub fn add(&mut self) -> Result<Replica, LocalError> {
         let present = self.all_replicas().into_iter().map(|replica| replica.id);
-        let past = self.known.removed.iter().copied();
+        let past = self.known.removed.iter().chain(&self.unused_ids).copied();
         let id = present.chain(past).max().unwrap_or(0) + 1;
         let pair = self.free_ports()?;
         self.start_new(id, pair)

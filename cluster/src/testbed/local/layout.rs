@@ -4,6 +4,7 @@
 //! ones.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::net::SocketAddr;
@@ -30,13 +31,13 @@ struct Layout {
     /// The replicas that joined later. Earlier Telegraft versions do not start them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     joined: Vec<RecordedReplica>,
-    /// The replicas that were removed. After a restore, the logs overrule it (`membership.rs`).
+    /// The replicas that were removed. After a restore, the logs overrule it (`restart/`).
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     removed: BTreeSet<NodeId>,
 }
 
 /// The replicas in a data directory.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct KnownReplicas {
     /// The addresses of the replicas with which the cluster began, from number 1.
     pub(super) founders: Vec<Addresses>,
@@ -52,6 +53,18 @@ impl KnownReplicas {
         let founders = 1..=self.founders.len() as NodeId;
         let later = self.joined.keys().chain(&self.removed).copied();
         founders.chain(later).collect()
+    }
+
+    /// Records that a replica is a member at these addresses.
+    pub(super) fn admit(&mut self, id: NodeId, addresses: Addresses) {
+        self.removed.remove(&id);
+        match (1..)
+            .zip(&mut self.founders)
+            .find(|(founder, _)| *founder == id)
+        {
+            Some((_, recorded)) => *recorded = addresses,
+            None => self.joined.extend([(id, addresses)]),
+        }
     }
 
     /// Records that a replica is not a member any more.
@@ -136,8 +149,15 @@ pub(super) fn replica_dir(dir: &Path, id: NodeId) -> PathBuf {
     dir.join(format!("node-{id}"))
 }
 
+/// The replica whose data directory has exactly this name.
+pub(super) fn replica_id(name: &OsStr) -> Option<NodeId> {
+    let number = name.to_str()?.strip_prefix("node-")?;
+    let id: NodeId = number.parse().ok()?;
+    (id.to_string() == number).then_some(id)
+}
+
 /// The addresses at which clients and peers reach a replica.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Addresses {
     pub(super) listen: SocketAddr,
     pub(super) peer_listen: SocketAddr,
@@ -192,6 +212,21 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         fs::write(path(dir.path()), text).expect("it is writable");
         load(dir.path(), 1).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn only_an_exact_name_is_that_of_a_replica() {
+        assert_eq!(replica_id("node-12".as_ref()), Some(12));
+        for name in [
+            "node-1.log",
+            "node-1.old",
+            "node-01",
+            "node-+1",
+            "node-",
+            "old-node-1",
+        ] {
+            assert_eq!(replica_id(name.as_ref()), None, "{name}");
+        }
     }
 
     #[test]

@@ -12,7 +12,6 @@ mod layout;
 mod limiter;
 mod links;
 mod lock;
-mod membership;
 mod namespaces;
 mod options;
 mod parent_death;
@@ -23,6 +22,7 @@ mod process;
 mod program;
 mod ready;
 mod reservation;
+mod restart;
 
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
@@ -51,10 +51,10 @@ use control::{kill, stop_process};
 use disks::SmallDisk;
 use layout::KnownReplicas;
 use links::{Dialers, FaultLinks, Proxy};
-use membership::Membership;
 use namespaces::Network;
 use process::{Process, Scope};
 use reservation::{Assigned, Reservation};
+use restart::Plan;
 
 use crate::client::ReplicaClient;
 use crate::env::{BoxFuture, FsDisk};
@@ -101,6 +101,10 @@ pub struct LocalCluster {
     /// The replicas on other machines, if this is a part of a cluster.
     elsewhere: Vec<Replica>,
     retired_at_start: Vec<NodeId>,
+    /// The members that the start has left stopped, because they cannot use their directories.
+    withheld_at_start: Vec<NodeId>,
+    /// The numbers of directories that no replica uses. A new replica must not get one as its id.
+    unused_ids: Vec<NodeId>,
 }
 
 /// A replica, whether or not it runs.
@@ -114,6 +118,8 @@ struct Member {
     log: PathBuf,
     /// Whether a log or a leader's status has ever listed this replica as a member.
     was_member: bool,
+    /// Whether a founder may create its data directory.
+    may_bootstrap: bool,
 }
 
 impl LocalCluster {
@@ -144,10 +150,10 @@ impl LocalCluster {
         let elects_early = extras.elects_early
             && options.system == System::Telegraft
             && !options.data_dir.exists();
-        extras.needs_only_majority &= layout::path(&options.data_dir).exists();
         let options = options::absolute(options)?;
         let assigned = reservation::assign(&options, &extras)?;
-        let is_corrected = assigned.membership != Membership::default();
+        extras.needs_only_majority = assigned.plan.is_some();
+        let is_corrected = assigned.is_corrected;
         let mut cluster = LocalCluster::new(options, extras, assigned, Dialers::default())?;
         if cluster.extras.needs_only_majority {
             cluster.warn_of_missing_segments();
@@ -172,8 +178,18 @@ impl LocalCluster {
             reservations,
             network,
             known,
-            membership,
+            plan,
+            ..
         } = assigned;
+        let is_planned = plan.is_some();
+        let plan: Plan = plan.unwrap_or_default();
+        // A directory with a far higher number, such as a date, is in no new replica's way.
+        let last_known_id = known
+            .ids()
+            .into_iter()
+            .fold(options.replicas as NodeId, NodeId::max);
+        let unused_ids = plan.unused.range(..=last_known_id + SPARE_IDS);
+        let unused_ids: Vec<NodeId> = unused_ids.copied().collect();
         let fault_links = match options.links {
             Links::Faulty { seed } => {
                 let routes = reservations
@@ -186,8 +202,7 @@ impl LocalCluster {
                     } else {
                         Proxy::Frames
                     };
-                let ids = known.joined.keys().chain(&known.removed).copied();
-                let last_id = ids.fold(options.replicas as NodeId, NodeId::max);
+                let last_id = unused_ids.iter().copied().fold(last_known_id, NodeId::max);
                 Some(FaultLinks::start(
                     seed,
                     last_id + SPARE_IDS,
@@ -203,7 +218,9 @@ impl LocalCluster {
         let mut members = Vec::with_capacity(reservations.len());
         for (id, reservation) in reservations {
             let mut member = Member::new(&options, &extras, id, reservation)?;
-            member.was_member = membership.returned.contains_key(&id);
+            member.was_member =
+                plan.logged_addresses.contains_key(&id) || plan.withheld.contains(&id);
+            member.may_bootstrap = !is_planned || plan.bootstrapped.contains(&id);
             members.push(member);
         }
         let certs = extras
@@ -223,7 +240,9 @@ impl LocalCluster {
             fault_links,
             network,
             elsewhere: Vec::new(),
-            retired_at_start: membership.retired.into_iter().collect(),
+            retired_at_start: plan.retired.into_iter().collect(),
+            withheld_at_start: plan.withheld.into_iter().collect(),
+            unused_ids,
         })
     }
 
@@ -238,7 +257,10 @@ impl LocalCluster {
 
     fn spawn_all(&mut self, elects_early: bool) -> Result<(), LocalError> {
         for index in 0..self.members.len() {
-            self.spawn_as(index, elects_early && self.members[index].replica.id == 1)?;
+            let id = self.members[index].replica.id;
+            if !self.withheld_at_start.contains(&id) {
+                self.spawn_as(index, elects_early && id == 1)?;
+            }
         }
         Ok(())
     }
@@ -383,6 +405,8 @@ impl LocalCluster {
         }
         member.replica.pid = process.pid();
         member.process = Some(process);
+        // ⚠ The plan holds only for the first start. The replica may vote from now on.
+        member.may_bootstrap &= !self.extras.needs_only_majority;
         Ok(())
     }
 }
@@ -409,6 +433,7 @@ impl Member {
             reservation,
             log: options.data_dir.join(format!("node-{id}.log")),
             was_member: false,
+            may_bootstrap: true,
         })
     }
 

@@ -111,7 +111,8 @@ pub struct Extras {
     /// Further arguments of `telegraft node`, the same for all replicas.
     pub arguments: Vec<String>,
     /// A cluster that has run before starts without the replicas that fail, if a majority of its voters still has its data.
-    /// [`LocalCluster::ended`](super::LocalCluster::ended) names them.
+    /// [`LocalCluster::ended`](super::LocalCluster::ended) names them. The replicas' directories decide which cluster
+    /// starts, and whether any does. This is not for [`Links::Namespaces`].
     pub needs_only_majority: bool,
 }
 

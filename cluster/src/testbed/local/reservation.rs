@@ -5,9 +5,9 @@ use std::net::{IpAddr, SocketAddr};
 
 use super::layout::{self, Addresses, KnownReplicas};
 use super::links::Route;
-use super::membership::{self, Membership};
 use super::namespaces::Network;
-use super::ports::{self, LOOPBACK, PortLease, PortPair};
+use super::ports::{self, LOOPBACK, PEER_PORT_OFFSET, PortLease, PortPair};
+use super::restart::{self, Listing, Plan};
 use super::{Extras, Links, LocalError, LocalOptions, System};
 use crate::raft::NodeId;
 
@@ -55,15 +55,20 @@ impl Reservation {
     }
 }
 
+type Reservations = BTreeMap<NodeId, Reservation>;
+
 /// The addresses of a cluster.
 #[derive(Debug)]
 pub(super) struct Assigned {
     /// The reserved addresses of the replicas to start.
     pub(super) reservations: Vec<(NodeId, Reservation)>,
     pub(super) network: Option<Network>,
-    /// What `cluster.json` records, with the corrections in `membership`.
+    /// What `cluster.json` records, with the corrections of the `plan`.
     pub(super) known: KnownReplicas,
-    pub(super) membership: Membership,
+    /// Whether `known` differs from the file.
+    pub(super) is_corrected: bool,
+    /// Only a restart with [`Extras::needs_only_majority`] has a plan.
+    pub(super) plan: Option<Plan>,
 }
 
 impl Assigned {
@@ -74,7 +79,8 @@ impl Assigned {
             reservations: (1..).zip(reservations).collect(),
             network,
             known: KnownReplicas::default(),
-            membership: Membership::default(),
+            is_corrected: false,
+            plan: None,
         })
     }
 }
@@ -118,37 +124,18 @@ pub(super) fn assign(options: &LocalOptions, extras: &Extras) -> Result<Assigned
             layout::path(dir).display()
         )));
     }
+    if extras.needs_only_majority
+        && let Some(assigned) = assign_by_plan(options, known.as_ref())?
+    {
+        return Ok(assigned);
+    }
     let founders = known.as_ref().map(|known| known.founders.clone());
     let (reservations, network) = reserve(options, founders, options.replicas)?;
-    let mut reservations: BTreeMap<NodeId, Reservation> = (1..).zip(reservations).collect();
-    let mut membership = Membership::default();
+    let mut reservations: Reservations = (1..).zip(reservations).collect();
     let known = match known {
-        Some(mut known) => {
-            if extras.needs_only_majority {
-                membership = membership::read(dir, &known)?;
-            }
-            for id in &membership.retired {
-                known.retire(*id);
-            }
-            reservations.retain(|id, _| {
-                !known.removed.contains(id) || membership.returned.contains_key(id)
-            });
-            let joined = known.joined.iter().map(|(id, addresses)| (*id, addresses));
-            let pairs = take_known(options, joined)?;
-            let joined = known.joined.keys().copied();
-            reservations.extend(joined.zip(from_pairs(options, pairs)?));
-            let mut unrecorded = membership.returned.clone();
-            unrecorded.retain(|id, _| !reservations.contains_key(id));
-            for (id, reservation) in reserve_logged(options, &unrecorded)? {
-                known.joined.insert(id, reservation.addresses());
-                reservations.insert(id, reservation);
-            }
-            if reservations.is_empty() && !unrecorded.is_empty() {
-                return Err(LocalError::unavailable(
-                    "no member can start, because none has its peer address",
-                ));
-            }
-            known.removed.retain(|id| !reservations.contains_key(id));
+        Some(known) => {
+            reservations.retain(|id, _| !known.removed.contains(id));
+            reservations.extend(reserve_recorded(options, known.joined.clone())?);
             known
         }
         None => {
@@ -164,17 +151,77 @@ pub(super) fn assign(options: &LocalOptions, extras: &Extras) -> Result<Assigned
         reservations: reservations.into_iter().collect(),
         network,
         known,
-        membership,
+        is_corrected: false,
+        plan: None,
     })
 }
 
+/// Finds addresses for the replicas that the directories call for. Returns none if no cluster has
+/// run in the data directory. Writes nothing.
+fn assign_by_plan(
+    options: &LocalOptions,
+    recorded: Option<&KnownReplicas>,
+) -> Result<Option<Assigned>, LocalError> {
+    let mut known = recorded.cloned().unwrap_or_default();
+    // Reserve these first. If the cluster runs already, that fails before its changing logs are read.
+    let founders = (1..).zip(known.founders.iter().copied());
+    let founders = founders.filter(|(id, _)| !known.removed.contains(id));
+    let mut reservations = reserve_recorded(options, founders.collect())?;
+
+    let listing = Listing::new(recorded, options.replicas);
+    let Some(plan) = restart::plan(&options.data_dir, &listing)? else {
+        return Ok(None);
+    };
+    for id in &plan.removed {
+        known.retire(*id);
+        reservations.remove(id);
+    }
+    reservations.extend(reserve_recorded(options, known.joined.clone())?);
+    let logged = reserve_logged(options, &plan.logged_addresses)?;
+    if recorded.is_none() {
+        // The file needs addresses for all founders, even for those that do not start.
+        let (spare, _) = reserve(options, None, options.replicas)?;
+        known.founders = spare.iter().map(Reservation::addresses).collect();
+        known.removed.extend(1..=options.replicas as NodeId);
+        known.removed.extend(&plan.started);
+    }
+    for (id, reservation) in logged {
+        known.admit(id, reservation.addresses());
+        reservations.insert(id, reservation);
+    }
+    if !plan.started.iter().any(|id| reservations.contains_key(id)) {
+        return Err(LocalError::unavailable(
+            "no member can start, because none has its peer address",
+        ));
+    }
+    Ok(Some(Assigned {
+        reservations: reservations.into_iter().collect(),
+        network: None,
+        is_corrected: recorded != Some(&known),
+        known,
+        plan: Some(plan),
+    }))
+}
+
+/// Reserves addresses that `cluster.json` records.
+fn reserve_recorded(
+    options: &LocalOptions,
+    recorded: BTreeMap<NodeId, Addresses>,
+) -> Result<Reservations, LocalError> {
+    let pairs = take_known(options, recorded.iter().map(|(id, known)| (*id, known)))?;
+    Ok(recorded
+        .into_keys()
+        .zip(from_pairs(options, pairs)?)
+        .collect())
+}
+
 /// Reserves the `logged` peer addresses of replicas that `cluster.json` has no addresses for, and
-/// new addresses for their clients. Leaves out a replica whose address is unavailable, because the
+/// addresses for their clients. Leaves out a replica whose address is unavailable, because the
 /// others may be a majority.
 fn reserve_logged(
     options: &LocalOptions,
     logged: &BTreeMap<NodeId, String>,
-) -> Result<Vec<(NodeId, Reservation)>, LocalError> {
+) -> Result<Reservations, LocalError> {
     let mut peer_leases = BTreeMap::new();
     for (id, address) in logged {
         let lease = match address.parse::<SocketAddr>() {
@@ -191,14 +238,27 @@ fn reserve_logged(
         }
     }
     let ids: Vec<NodeId> = peer_leases.keys().copied().collect();
-    let free = ports::take_pairs(LOOPBACK, options.base_port, ids.len())?;
-    let pairs = free.into_iter().zip(peer_leases.into_values());
-    let pairs = pairs.map(|(PortPair { listen, .. }, peer_listen)| PortPair {
-        listen,
-        peer_listen,
-    });
-    let reservations = from_pairs(options, pairs.collect())?;
-    Ok(ids.into_iter().zip(reservations).collect())
+    let mut pairs = Vec::new();
+    for peer_listen in peer_leases.into_values() {
+        let listen = take_client_port(options, &peer_listen)?;
+        pairs.push(PortPair {
+            listen,
+            peer_listen,
+        });
+    }
+    Ok(ids.into_iter().zip(from_pairs(options, pairs)?).collect())
+}
+
+/// Reserves the port for clients that goes with a peer port, so that a founder keeps its URL. If that
+/// is taken, reserves a free one.
+fn take_client_port(options: &LocalOptions, peer: &PortLease) -> Result<PortLease, LocalError> {
+    if let Some(port @ 1..) = peer.address().port().checked_sub(PEER_PORT_OFFSET)
+        && let Some(lease) = PortLease::take(LOOPBACK, port)?
+    {
+        return Ok(lease);
+    }
+    let mut pairs = ports::take_pairs(LOOPBACK, options.base_port, 1)?;
+    Ok(pairs.pop().expect("one was asked for").listen)
 }
 
 /// Reserves the addresses of the `founders`, or new addresses for this number of `replicas`.
@@ -240,7 +300,8 @@ pub(super) fn assign_at(
             .collect(),
         network: None,
         known: KnownReplicas::default(),
-        membership: Membership::default(),
+        is_corrected: false,
+        plan: None,
     })
 }
 

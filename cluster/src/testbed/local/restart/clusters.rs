@@ -1,0 +1,90 @@
+//! Groups the directories by the cluster that they belong to.
+//!
+//! The cluster id is not enough for that. Founders that have lost their directories and bootstrap
+//! again get the same id, but are a new cluster.
+
+use std::collections::BTreeMap;
+
+use super::directory::{Directories, Directory, LogEnd};
+use crate::log::descends_from;
+use crate::raft::NodeId;
+
+/// Logs by the ids of their replicas.
+pub(super) type Logs<'a> = BTreeMap<NodeId, &'a LogEnd>;
+
+/// The directories of one cluster.
+#[derive(Debug)]
+pub(super) struct Cluster<'a> {
+    pub(super) id: &'a str,
+    /// By the number in their names.
+    pub(super) directories: BTreeMap<NodeId, &'a Directory>,
+}
+
+impl<'a> Cluster<'a> {
+    /// The directory of `replica`, if it has the right name.
+    pub(super) fn directory_of(&self, replica: NodeId) -> Option<&'a Directory> {
+        let directory = self.directories.get(&replica).copied();
+        directory.filter(|directory| directory.owner() == Some(replica))
+    }
+
+    /// The logs of the replicas that can start, and that meet the `condition`.
+    pub(super) fn logs(&self, condition: impl Fn(NodeId) -> bool) -> Logs<'a> {
+        let ids = self.directories.keys().copied().filter(|id| condition(*id));
+        ids.filter_map(|id| Some((id, self.directory_of(id)?.log.as_ref().ok()?)))
+            .collect()
+    }
+
+    pub(super) fn has_met(&self, replica: NodeId) -> bool {
+        let mut directories = self.directories.values();
+        directories.any(|directory| directory.met.contains_key(&replica))
+    }
+
+    pub(super) fn is_recovered_from(&self, cluster_id: &str) -> bool {
+        self.id != cluster_id && descends_from(self.id, cluster_id)
+    }
+}
+
+/// Returns the clusters of all directories whose identity is known.
+pub(super) fn group(directories: &Directories) -> Vec<Cluster<'_>> {
+    let mut clusters: Vec<Cluster> = Vec::new();
+    for (number, directory) in directories {
+        let Some(id) = directory.cluster_id() else {
+            continue;
+        };
+        let own = clusters.iter_mut().find(|cluster| {
+            let mut others = cluster.directories.values();
+            cluster.id == id && !others.any(|other| contradict(directory, other))
+        });
+        match own {
+            Some(cluster) => {
+                cluster.directories.insert(*number, directory);
+            }
+            None => clusters.push(Cluster {
+                id,
+                directories: [(*number, directory)].into(),
+            }),
+        }
+    }
+    clusters
+}
+
+/// Whether two directories have records of the same replicas, and agree on none. Within one cluster,
+/// single records can differ, because a member may have met an emptied replica first.
+fn contradict(one: &Directory, other: &Directory) -> bool {
+    let replicas = one.met.keys().copied().chain(one.owner());
+    let agreements: Vec<bool> = replicas
+        .filter_map(|id| Some(one.record_of(id)? == other.record_of(id)?))
+        .collect();
+    !agreements.is_empty() && !agreements.contains(&true)
+}
+
+/// Whether one of the replicas with these `logs` can win an election. A replica votes only for a
+/// log that is at least as new as its own. The `other_voters` have no log here, and vote for any.
+pub(super) fn can_elect(logs: &Logs, other_voters: impl Fn(NodeId) -> bool) -> bool {
+    logs.values().any(|candidate| {
+        candidate.members.agree(|voter| match logs.get(&voter) {
+            Some(log) => log.last <= candidate.last,
+            None => other_voters(voter),
+        })
+    })
+}

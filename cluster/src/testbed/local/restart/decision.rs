@@ -1,0 +1,316 @@
+//! Chooses the cluster to start, and its replicas.
+//!
+//! A restore makes the lists in `cluster.json` false. So they only say which directories have
+//! precedence, and the newest log of a voter defines the members.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::clusters::{self, Cluster, Logs, can_elect};
+use super::directory::{Directories, Directory, LogEnd};
+use crate::log::have_same_origin;
+use crate::raft::NodeId;
+use crate::testbed::local::layout::KnownReplicas;
+
+/// What `cluster.json` says about the replicas.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Listing {
+    /// Whether the file exists. Otherwise the founders count as listed.
+    pub(super) is_recorded: bool,
+    /// The number of replicas with which the cluster began.
+    pub(super) founders: NodeId,
+    /// The replicas of the last run.
+    pub(super) listed: BTreeSet<NodeId>,
+    /// The replicas of earlier runs.
+    pub(super) removed: BTreeSet<NodeId>,
+}
+
+impl Listing {
+    pub(in crate::testbed::local) fn new(
+        known: Option<&KnownReplicas>,
+        founders: usize,
+    ) -> Listing {
+        let founders = founders as NodeId;
+        let ids = known.map_or_else(|| (1..=founders).collect(), KnownReplicas::ids);
+        let removed = known.map(|known| known.removed.clone()).unwrap_or_default();
+        Listing {
+            is_recorded: known.is_some(),
+            founders,
+            listed: &ids - &removed,
+            removed,
+        }
+    }
+
+    fn names(&self, id: NodeId) -> bool {
+        self.listed.contains(&id) || self.removed.contains(&id)
+    }
+}
+
+/// What a start does.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Plan {
+    /// The replicas to start. One whose directory is lost or corrupt fails, and reports why.
+    pub(crate) started: BTreeSet<NodeId>,
+    /// The started founders that have never run, and so may create their directories.
+    pub(crate) bootstrapped: BTreeSet<NodeId>,
+    /// The peer addresses in the log, for the members whose addresses `cluster.json` does not list.
+    pub(crate) logged_addresses: BTreeMap<NodeId, String>,
+    /// The members that do not start, because their directory is another replica's or cluster's,
+    /// or would lead alone.
+    pub(crate) withheld: BTreeSet<NodeId>,
+    /// The listed replicas that are not members any more.
+    pub(crate) retired: BTreeSet<NodeId>,
+    /// All ids that `cluster.json` lists as removed after this start.
+    pub(crate) removed: BTreeSet<NodeId>,
+    /// The numbers of the directories that no started replica uses.
+    pub(crate) unused: BTreeSet<NodeId>,
+    pub(super) loss: Option<Loss>,
+}
+
+/// Why a start lacks messages that the last run may have had.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Loss {
+    /// No log has an entry.
+    EmptyChat,
+    /// The replicas of the last run are no majority, so these replicas of an earlier run return.
+    OlderData(BTreeSet<NodeId>),
+}
+
+/// Plans the start. Returns none if it is refused.
+pub(super) fn decide(listing: &Listing, directories: &Directories) -> Option<Plan> {
+    if directories.is_empty() {
+        return plan_reset(listing);
+    }
+    let clusters = clusters::group(directories);
+    let situation = Situation {
+        listing,
+        directories,
+        clusters: &clusters,
+    };
+    let candidates = situation.candidates().into_iter();
+    let mut plans = candidates.filter_map(|cluster| situation.plan(cluster));
+    let plan = plans.next()?;
+    plans.next().is_none().then_some(plan)
+}
+
+/// Plans a new cluster of the founders, because no directory is left. A removed founder stays out:
+/// its id is never used again.
+fn plan_reset(listing: &Listing) -> Option<Plan> {
+    let ids = listing.listed.iter();
+    let (founders, joined): (BTreeSet<_>, _) = ids.partition(|id| **id <= listing.founders);
+    let is_majority = founders.len() as NodeId * 2 > listing.founders;
+    is_majority.then(|| Plan {
+        started: founders.clone(),
+        bootstrapped: founders,
+        removed: &listing.removed | &joined,
+        retired: joined,
+        loss: Some(Loss::EmptyChat),
+        ..Plan::default()
+    })
+}
+
+/// A data directory with at least one replica's directory.
+struct Situation<'a> {
+    listing: &'a Listing,
+    directories: &'a Directories,
+    clusters: &'a [Cluster<'a>],
+}
+
+impl Situation<'_> {
+    /// The clusters among which the start chooses. ⚠ Listed replicas may have acknowledged writes
+    /// since any other directory was used, so the others have a say only if those have no data.
+    fn candidates(&self) -> Vec<&Cluster<'_>> {
+        let mut found = self.clusters_with(|id, directory| {
+            directory.has_data() && self.listing.listed.contains(&id)
+        });
+        if found.is_empty() {
+            found = self.clusters_with(|_, directory| directory.has_data() || !self.has_data());
+        }
+        // The user has asked for a recovered cluster to replace its origin.
+        let is_latest = |old: &&Cluster| !found.iter().any(|new| new.is_recovered_from(old.id));
+        found.iter().copied().filter(is_latest).collect()
+    }
+
+    /// The clusters with a rightly named directory that meets the `condition`.
+    fn clusters_with(&self, condition: impl Fn(NodeId, &Directory) -> bool) -> Vec<&Cluster<'_>> {
+        let clusters = self.clusters.iter().filter(|cluster| {
+            let mut directories = cluster.directories.iter();
+            directories
+                .any(|(id, directory)| directory.owner() == Some(*id) && condition(*id, directory))
+        });
+        clusters.collect()
+    }
+
+    fn has_data(&self) -> bool {
+        self.directories.values().any(Directory::has_data)
+    }
+
+    /// Plans the start of `cluster`; none if it cannot serve, or the user may mean another.
+    fn plan(&self, cluster: &Cluster) -> Option<Plan> {
+        // A member that `cluster.json` does not name has another launcher, so it starts here only if
+        // the others need it.
+        let plan = if self.listing.is_recorded {
+            self.plan_among(cluster, |id| self.listing.names(id))
+                .or_else(|| self.plan_among(cluster, |id| !self.runs_elsewhere(id)))
+        } else {
+            self.plan_among(cluster, |_| true)
+        }?;
+        let is_in_doubt = self.passes_over_stranger(cluster) || self.has_rival(cluster, &plan);
+        (!is_in_doubt).then_some(plan)
+    }
+
+    /// Whether a member can only be one that the user has started with `telegraft node`.
+    fn runs_elsewhere(&self, id: NodeId) -> bool {
+        self.listing.is_recorded && !self.listing.names(id) && !self.directories.contains_key(&id)
+    }
+
+    /// Whether the directory with the name of replica `id` is another replica's or cluster's.
+    fn is_foreign(&self, cluster: &Cluster, id: NodeId) -> bool {
+        let owner = self.directories.get(&id).and_then(Directory::owner);
+        owner.is_some() && cluster.directory_of(id).is_none()
+    }
+
+    /// Plans the start of `cluster` with the replicas that `may_start`; none without a majority.
+    fn plan_among(&self, cluster: &Cluster, may_start: impl Fn(NodeId) -> bool) -> Option<Plan> {
+        let listing = self.listing;
+        let logs = cluster.logs(&may_start);
+        // Only a voter's log counts. A leader that has removed itself may be the only replica with
+        // that entry, and then the others need its vote.
+        let voters = logs.iter().filter(|(id, log)| log.members.is_voter(**id));
+        let (&voter, &newest) = voters.max_by_key(|(_, log)| log.last)?;
+        let has_met = |id| self.directories[&voter].record_of(id).is_some();
+
+        let mut plan = Plan::default();
+        let members = newest.members.all();
+        for (&id, &address) in &members {
+            let is_listed = listing.listed.contains(&id);
+            let is_unfit = self.is_foreign(cluster, id) || is_outgrown(&logs, newest, id);
+            if is_listed && is_unfit {
+                plan.withheld.insert(id);
+            // ⚠ Founders that have bootstrapped again list all founders, but have never met a
+            // removed one. That one must not return under its old id.
+            } else if is_listed || (may_start(id) && has_met(id) && !is_unfit) {
+                plan.started.insert(id);
+            } else {
+                continue;
+            }
+            if !is_listed || !listing.is_recorded {
+                plan.logged_addresses.insert(id, address.to_owned());
+            }
+        }
+        for &id in listing.listed.iter().filter(|id| !members.contains_key(id)) {
+            // A replica that the voter has never met still starts. It is joining, or it has the
+            // data that the voter has lost.
+            let is_removed = has_met(id) && !is_removal_uncommitted(&logs, newest, id);
+            if is_removed || self.is_foreign(cluster, id) || !self.directories.contains_key(&id) {
+                plan.retired.insert(id);
+            } else {
+                plan.started.insert(id);
+            }
+        }
+        plan.bootstrapped = self.founders_to_bootstrap(cluster, &plan);
+
+        let logs = cluster.logs(|id| plan.started.contains(&id));
+        let other_voters = |id| plan.bootstrapped.contains(&id) || self.runs_elsewhere(id);
+        if !can_elect(&logs, other_voters) || self.has_blank_majority(newest, &plan) {
+            return None;
+        }
+        plan.removed = &(&self.past_ids() - &plan.started) - &plan.withheld;
+        plan.unused = self.directories.keys().copied().collect();
+        plan.unused.retain(|id| !plan.started.contains(id));
+        plan.loss = self.loss(cluster, &plan.started);
+        Some(plan)
+    }
+
+    /// The founders that a killed first start has not reached. ⚠ An emptied replica has forgotten
+    /// its votes, so a founder that was met does not bootstrap.
+    fn founders_to_bootstrap(&self, cluster: &Cluster, plan: &Plan) -> BTreeSet<NodeId> {
+        let founders = plan.started.range(..=self.listing.founders).copied();
+        founders
+            .filter(|id| !self.directories.contains_key(id) && !cluster.has_met(*id))
+            .collect()
+    }
+
+    /// Whether replicas that have never taken part in the cluster are a majority beside any data.
+    /// ⚠ They could elect a leader with an empty log.
+    fn has_blank_majority(&self, newest: &LogEnd, plan: &Plan) -> bool {
+        let is_blank = |id| match self.directories.get(&id) {
+            Some(directory) => !directory.has_data() && directory.met.is_empty(),
+            None => plan.bootstrapped.contains(&id),
+        };
+        self.has_data() && newest.members.agree(is_blank)
+    }
+
+    /// The ids that replicas have had. The directories replace a lost `cluster.json`.
+    fn past_ids(&self) -> BTreeSet<NodeId> {
+        let mut ids = &self.listing.listed | &self.listing.removed;
+        if !self.listing.is_recorded {
+            for directory in self.directories.values() {
+                ids.extend(directory.met.keys().copied().chain(directory.owner()));
+            }
+        }
+        ids
+    }
+
+    fn loss(&self, cluster: &Cluster, started: &BTreeSet<NodeId>) -> Option<Loss> {
+        if !self.has_data() {
+            return Some(Loss::EmptyChat);
+        }
+        let returned = started & &self.listing.removed;
+        let listed = cluster.logs(|id| self.listing.listed.contains(&id));
+        let is_older = !returned.is_empty() && !can_elect(&listed, |_| false);
+        is_older.then_some(Loss::OlderData(returned))
+    }
+
+    /// Whether `cluster` would serve without a listed directory's data, and has never met that
+    /// replica. ⚠ Its own replicas may then be emptied ones that have bootstrapped again.
+    fn passes_over_stranger(&self, cluster: &Cluster) -> bool {
+        let logs = cluster.logs(|_| true);
+        self.directories.iter().any(|(id, directory)| {
+            let origin = directory.cluster_id();
+            self.listing.listed.contains(id)
+                && directory.has_data()
+                && !logs.contains_key(id)
+                && !cluster.has_met(*id)
+                && !origin.is_some_and(|origin| cluster.is_recovered_from(origin))
+        })
+    }
+
+    /// Whether a `recover` has left another cluster that the user may mean instead of `cluster`.
+    fn has_rival(&self, cluster: &Cluster, plan: &Plan) -> bool {
+        let mut relatives = self
+            .clusters
+            .iter()
+            .filter(|other| other.id != cluster.id && have_same_origin(other.id, cluster.id));
+        relatives.any(|other| {
+            let logs = other.logs(|id| self.listing.names(id));
+            if other.is_recovered_from(cluster.id) {
+                // ⚠ Old replicas must not return beside a recovered one.
+                return matches!(plan.loss, Some(Loss::OlderData(_))) && !logs.is_empty();
+            }
+            // Old replicas beside a recovered one are normal, but not in the place of its members.
+            let contested = if cluster.is_recovered_from(other.id) {
+                &plan.withheld
+            } else {
+                &self.listing.listed
+            };
+            logs.keys().any(|id| contested.contains(id)) && can_elect(&logs, |_| false)
+        })
+    }
+}
+
+/// Whether replica `id` has a copy from the time when it was the only voter. ⚠ It would lead alone,
+/// beside the others. The change that ended that time needed its log, so no crash can explain this.
+fn is_outgrown(logs: &Logs, newest: &LogEnd, id: NodeId) -> bool {
+    let is_alone = |log: &&LogEnd| log.members.has_only_voter(id);
+    logs.get(&id).is_some_and(is_alone) && !is_alone(&newest) && !newest.members.is_joint()
+}
+
+/// Whether so many `logs` still list `removed` that no majority can have its removal. The next
+/// leader may then need its vote, or keep it as a member.
+fn is_removal_uncommitted(logs: &Logs, newest: &LogEnd, removed: NodeId) -> bool {
+    let may_have_removal = |id| {
+        logs.get(&id)
+            .is_none_or(|log| !log.members.contains(removed))
+    };
+    !newest.members.agree(may_have_removal)
+}

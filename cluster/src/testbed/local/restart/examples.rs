@@ -1,0 +1,252 @@
+//! Tests the decision in states that `model.rs` lacks, such as corrupt logs and unfinished changes.
+
+use super::decision::{Listing, decide};
+use super::directory::{Directories, Directory, LogEnd};
+use super::remedy;
+use crate::log::Identity;
+use crate::raft::{Configuration, LogIndex, Members, NodeId};
+
+const OLD: &str = "c";
+const RECOVERED: &str = "c.recovered-1";
+
+/// A cluster of three founders.
+fn known(joined: &[NodeId], removed: &[NodeId]) -> Listing {
+    let ids = [1, 2, 3].iter().chain(joined).copied();
+    Listing {
+        is_recorded: true,
+        founders: 3,
+        listed: ids.filter(|id| !removed.contains(id)).collect(),
+        removed: removed.iter().copied().collect(),
+    }
+}
+
+/// The directory of a replica that has met the founders. [`named`] sets its replica.
+fn directory(cluster_id: &str, last_index: LogIndex, voters: &[NodeId]) -> Directory {
+    let members = Members::from(Configuration {
+        voters: voters.iter().map(|id| (*id, String::new())).collect(),
+        ..Configuration::default()
+    });
+    Directory {
+        identity: Some(Identity {
+            cluster_id: cluster_id.to_owned(),
+            node_id: 0,
+            directory_id: String::new(),
+        }),
+        log: Ok(LogEnd {
+            last: (1, last_index),
+            members,
+        }),
+        met: [1, 2, 3].map(|id| (id, String::new())).into(),
+    }
+}
+
+/// The directory of a founder that has bootstrapped again, and has met only `peer` since.
+fn bootstrapped(peer: NodeId) -> Directory {
+    let mut directory = directory(OLD, 10, &[1, 2, 3]);
+    directory.identity.as_mut().unwrap().directory_id = "new".to_owned();
+    directory.met = [(peer, "new".to_owned())].into();
+    directory
+}
+
+/// Gives each directory to the replica that its name says.
+fn named<const N: usize>(directories: [(NodeId, Directory); N]) -> Directories {
+    let mut directories = Directories::from(directories);
+    for (id, directory) in &mut directories {
+        directory.identity.as_mut().unwrap().node_id = *id;
+    }
+    directories
+}
+
+/// The replicas that start; none if the start is refused.
+fn started<const N: usize>(
+    listing: &Listing,
+    directories: [(NodeId, Directory); N],
+) -> Option<Vec<NodeId>> {
+    let plan = decide(listing, &named(directories))?;
+    Some(plan.started.into_iter().collect())
+}
+
+#[test]
+fn a_replica_that_has_missed_its_removal_does_not_start() {
+    for removed in [&[3][..], &[]] {
+        let directories = [
+            (1, directory(OLD, 20, &[1, 2, 4])),
+            (2, directory(OLD, 20, &[1, 2, 4])),
+            (3, directory(OLD, 10, &[1, 2, 3])),
+        ];
+        let known = known(&[4], removed);
+        assert_eq!(started(&known, directories), Some(vec![1, 2, 4]));
+    }
+}
+
+#[test]
+fn a_removed_replica_that_is_recovered_does_not_displace_the_cluster() {
+    let directories = [
+        (1, directory(OLD, 20, &[1, 2])),
+        (2, directory(OLD, 20, &[1, 2])),
+        (3, directory(RECOVERED, 30, &[3])),
+    ];
+    assert_eq!(started(&known(&[], &[3]), directories), Some(vec![1, 2]));
+}
+
+#[test]
+fn old_replicas_with_newer_logs_do_not_start_beside_a_recovered_one() {
+    for removed in [&[1, 2][..], &[]] {
+        let directories = [
+            (1, directory(OLD, 20, &[1, 2, 3])),
+            (2, directory(OLD, 20, &[1, 2, 3])),
+            (3, directory(RECOVERED, 10, &[3])),
+        ];
+        assert_eq!(started(&known(&[], removed), directories), Some(vec![3]));
+    }
+}
+
+#[test]
+fn old_replicas_do_not_return_beside_a_recovered_one_whose_log_is_corrupt() {
+    let corrupt = Directory {
+        log: Err("corrupt".to_owned()),
+        ..directory(RECOVERED, 10, &[3])
+    };
+    let old = directory(OLD, 20, &[1, 2, 3]);
+    let directories = [(1, old.clone()), (2, old), (3, corrupt)];
+    assert_eq!(started(&known(&[], &[1, 2]), directories), None);
+}
+
+#[test]
+fn old_replicas_do_not_return_beside_a_recovered_one_that_is_listed_as_removed() {
+    let directories = [
+        (1, directory(OLD, 20, &[1, 2, 3])),
+        (2, directory(OLD, 20, &[1, 2, 3])),
+        (4, directory(RECOVERED, 10, &[2, 4])),
+    ];
+    assert_eq!(started(&known(&[], &[1, 3, 4]), directories), None);
+}
+
+#[test]
+fn a_leader_starts_if_only_its_own_log_has_its_removal() {
+    let directories = [
+        (1, directory(OLD, 21, &[2])),
+        (2, directory(OLD, 20, &[1, 2])),
+    ];
+    assert_eq!(started(&known(&[], &[3]), directories), Some(vec![1, 2]));
+}
+
+#[test]
+fn a_replica_starts_until_a_majority_has_its_removal() {
+    let started_with = |removal_is_on: &[NodeId]| {
+        let directories = [1, 2, 3, 4].map(|id| {
+            if removal_is_on.contains(&id) {
+                (id, directory(OLD, 21, &[1, 2, 4]))
+            } else {
+                (id, directory(OLD, 20, &[1, 2, 3, 4]))
+            }
+        });
+        started(&known(&[4], &[]), directories)
+    };
+    assert_eq!(started_with(&[1]), Some(vec![1, 2, 3, 4]));
+    assert_eq!(started_with(&[1, 2]), Some(vec![1, 2, 4]));
+}
+
+#[test]
+fn an_old_member_is_refused_only_if_its_own_cluster_could_serve() {
+    let started_with = |old_voters: &[NodeId]| {
+        let directories = [
+            (2, directory(OLD, 10, old_voters)),
+            (4, directory(RECOVERED, 20, &[2, 4, 5])),
+            (5, directory(RECOVERED, 20, &[2, 4, 5])),
+        ];
+        started(&known(&[4, 5], &[1, 3]), directories)
+    };
+    assert_eq!(started_with(&[1, 2, 3]), Some(vec![4, 5]));
+    assert_eq!(started_with(&[2]), None);
+}
+
+#[test]
+fn a_removed_replica_does_not_return_beside_founders_that_have_bootstrapped_again() {
+    for last_index in [5, 20] {
+        let directories = [
+            (1, bootstrapped(2)),
+            (2, bootstrapped(1)),
+            (3, directory(OLD, last_index, &[1, 2, 3])),
+        ];
+        assert_eq!(started(&known(&[], &[3]), directories), Some(vec![1, 2]));
+    }
+}
+
+#[test]
+fn a_log_does_not_retire_a_replica_that_it_has_never_met() {
+    let directories = [
+        (1, directory(OLD, 20, &[1, 2, 3])),
+        (2, directory(OLD, 20, &[1, 2, 3])),
+        (4, directory(OLD, 10, &[1, 2, 3, 4])),
+    ];
+    let all = Some(vec![1, 2, 3, 4]);
+    assert_eq!(started(&known(&[4], &[]), directories), all);
+}
+
+#[test]
+fn founders_that_have_bootstrapped_again_do_not_serve_beside_a_listed_original() {
+    let original = directory(OLD, 5, &[1, 2, 3]);
+    let corrupt = Directory {
+        log: Err("corrupt".to_owned()),
+        met: [].into(),
+        ..original.clone()
+    };
+    for third in [original, corrupt] {
+        let directories = [(1, bootstrapped(2)), (2, bootstrapped(1)), (3, third)];
+        assert_eq!(started(&known(&[], &[]), directories), None);
+    }
+}
+
+#[test]
+fn a_majority_does_not_bootstrap_beside_a_log_whose_record_of_peers_is_gone() {
+    let survivor = Directory {
+        met: [].into(),
+        ..directory(OLD, 5, &[1, 2, 3])
+    };
+    assert_eq!(started(&known(&[], &[]), [(3, survivor)]), None);
+}
+
+#[test]
+fn a_majority_starts_beside_the_directory_of_an_unrelated_cluster() {
+    let unrelated = Directory {
+        met: [].into(),
+        ..directory("other", 30, &[1])
+    };
+    let directories = [
+        (1, unrelated),
+        (2, directory(OLD, 20, &[1, 2, 3])),
+        (3, directory(OLD, 20, &[1, 2, 3])),
+    ];
+    assert_eq!(started(&known(&[], &[]), directories), Some(vec![2, 3]));
+}
+
+#[test]
+fn members_with_another_launcher_may_be_needed_for_the_majority() {
+    let directories = [(1, directory(OLD, 20, &[1, 4, 5]))];
+    assert_eq!(started(&known(&[], &[2, 3]), directories), Some(vec![1]));
+}
+
+#[test]
+fn an_unlisted_member_starts_only_if_the_majority_needs_it() {
+    let mut member = directory(OLD, 20, &[1, 2, 4]);
+    member.met.insert(4, String::new());
+    let all = [1, 2, 4].map(|id| (id, member.clone()));
+    assert_eq!(started(&known(&[], &[3]), all), Some(vec![1, 2]));
+    let needed = [1, 4].map(|id| (id, member.clone()));
+    assert_eq!(started(&known(&[], &[3]), needed), Some(vec![1, 2, 4]));
+}
+
+#[test]
+fn the_advice_recovers_from_the_newest_log_that_recover_accepts() {
+    let voters = [1, 2, 3, 4, 5];
+    let directories = named([
+        (1, directory(OLD, 20, &voters)),
+        (2, directory(OLD, 10, &voters)),
+    ]);
+    for (recoverable, survivor) in [(&[1, 2][..], Some(1)), (&[2], Some(2)), (&[], None)] {
+        let remedies = remedy::find_all(&known(&[4, 5], &[]), &directories, recoverable);
+        let recovered = remedies.first().and_then(|remedy| remedy.recovered);
+        assert_eq!(recovered, survivor);
+    }
+}

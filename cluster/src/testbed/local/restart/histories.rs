@@ -1,0 +1,276 @@
+//! Tests the decision after all short histories of a data directory, against the truth of
+//! `model.rs`.
+
+use std::collections::{BTreeMap, HashSet};
+use std::hash::{BuildHasher, RandomState};
+
+use super::decision::{Loss, Plan, decide};
+use super::model::{Change, Ids, Stored, World};
+use super::remedy;
+use crate::raft::NodeId;
+
+#[derive(Clone, Copy, Debug)]
+enum Step {
+    /// Starts the cluster, and sends a message.
+    Run(Option<Change>),
+    BackUp(NodeId),
+    Lose(NodeId),
+    LoseAll,
+    LoseListing,
+    /// Puts the backup in the place of this replica's directory.
+    RestoreAs(NodeId),
+    Recover(NodeId),
+}
+
+fn steps(world: &World) -> Vec<Step> {
+    let mut steps = vec![
+        Step::Run(None),
+        Step::Run(Some(Change::Add)),
+        Step::LoseAll,
+        Step::LoseListing,
+    ];
+    for &old in &world.listing.listed {
+        let changes = [true, false].map(|is_told| Change::Replace { old, is_told });
+        steps.extend(changes.map(|change| Step::Run(Some(change))));
+    }
+    for &number in world.directories.keys() {
+        steps.extend([Step::BackUp, Step::Lose, Step::Recover].map(|step| step(number)));
+    }
+    if let Some(backup) = &world.backup {
+        let mut ids = &world.listing.listed | &world.listing.removed;
+        ids.insert(backup.replica);
+        ids.insert(ids.last().unwrap() + 1);
+        steps.extend(ids.into_iter().map(Step::RestoreAs));
+    }
+    steps
+}
+
+/// Returns none if the step is not possible.
+fn after(world: &World, step: Step) -> Option<World> {
+    let mut world = world.clone();
+    match step {
+        Step::Run(change) => world.run(&plan(&world)?, change)?,
+        Step::BackUp(number) => world.backup = Some(world.directories[&number].clone()),
+        Step::Lose(number) => world.directories.retain(|other, _| *other != number),
+        Step::LoseAll => world.directories.clear(),
+        Step::LoseListing => world.lose_listing(),
+        Step::RestoreAs(number) => world.directories.extend([(number, world.backup.clone()?)]),
+        Step::Recover(number) => world.recover(number)?,
+    }
+    Some(world)
+}
+
+fn plan(world: &World) -> Option<Plan> {
+    decide(&world.listing, &world.files())
+}
+
+fn require(holds: bool, rule: &'static str) -> Result<(), &'static str> {
+    holds.then_some(()).ok_or(rule)
+}
+
+/// Checks a start, and returns the log that it serves.
+fn check_start(world: &World, plan: &Plan) -> Result<Stored, &'static str> {
+    let started = world.started(plan);
+    let is_one = started.iter().all(|up| up.cluster == started[0].cluster);
+    require(is_one, "it starts one cluster")?;
+    for (number, stored) in &world.directories {
+        if plan.started.contains(number) {
+            require(stored.replica == *number, "it starts the right replica")?;
+        } else {
+            require(plan.unused.contains(number), "it names what it leaves")?;
+        }
+    }
+    let has_run = world.directories.values().any(|stored| stored.last > 0);
+    let is_new = started.iter().all(|stored| stored.last == 0);
+    require(!(is_new && has_run), "it begins no cluster beside data")?;
+    require(
+        is_new == (plan.loss == Some(Loss::EmptyChat)),
+        "it warns of an empty chat",
+    )?;
+
+    let mut prepared = world.clone();
+    prepared.prepare(plan);
+    let served = prepared.elect(plan).ok_or("its replicas elect a leader")?;
+    let last_run = &world.last_run;
+    // Nothing shows the loss if the user has replaced a directory of the last run, or if the only
+    // record of that run is gone.
+    let is_users_choice = !world.listing.is_recorded
+        || started.iter().any(|stored| {
+            let left = last_run.directories.get(&stored.replica);
+            !world.listing.removed.contains(&stored.replica) && left != Some(stored)
+        });
+    let is_complete = served.messages.is_superset(&last_run.messages);
+    require(
+        is_complete || is_users_choice || plan.loss.is_some(),
+        "it warns of missing messages",
+    )?;
+
+    prepared.run(plan, None).ok_or("it acknowledges a write")?;
+    let again = self::plan(&prepared).ok_or("it starts a second time")?;
+    let is_same = prepared
+        .elect(&again)
+        .is_some_and(|leader| leader.messages == prepared.last_run.messages);
+    require(is_same, "the second start has the first one's messages")?;
+    require(again.loss.is_none(), "the second start warns of no loss")?;
+    Ok(served)
+}
+
+/// Whether a majority of the last run is untouched, and no listed replica belongs to another
+/// cluster that `recover` has made, or from which it has made this one.
+fn must_continue(world: &World) -> bool {
+    let last_run = &world.last_run;
+    let mut intact = last_run.directories.clone();
+    intact.retain(|id, stored| world.directories.get(id) == Some(stored));
+    let Some(ours) = intact.values().next() else {
+        return false;
+    };
+    let is_contested = world.directories.iter().any(|(number, other)| {
+        world.listing.listed.contains(number)
+            && other.replica == *number
+            && other.cluster != ours.cluster
+            && (world.listing.is_recorded
+                || !ours.origins.contains(&other.cluster)
+                || last_run.voters.contains(number))
+            && !(other.origins.is_empty() && ours.origins.is_empty() && world.listing.is_recorded)
+    });
+    // Without `cluster.json`, old founders have precedence over the replicas that joined.
+    let is_outranked = !world.listing.is_recorded
+        && intact.keys().all(|id| *id > world.listing.founders)
+        && world
+            .directories
+            .values()
+            .any(|other| other.cluster != ours.cluster);
+    intact.len() * 2 > last_run.voters.len() && !is_contested && !is_outranked
+}
+
+/// Follows each advice of a refusal, and checks that the advice leaves out no messages.
+fn check_refusal(world: &World) -> Result<(), &'static str> {
+    let recoverable: Vec<NodeId> = world.directories.keys().copied().collect();
+    let mut offered = Vec::new();
+    for remedy in remedy::find_all(&world.listing, &world.files(), &recoverable) {
+        let mut repaired = world.clone();
+        repaired.follow(&remedy);
+        // The user has chosen what to lose.
+        repaired.last_run = Default::default();
+        let plan = plan(&repaired).ok_or("the advice leads to a start")?;
+        let served = check_start(&repaired, &plan)?;
+        require(served.last > 0, "the advice leads to no empty log")?;
+        offered.push(served.messages);
+    }
+    for stored in world.directories.values() {
+        let is_offered = offered.iter().any(|all| all.is_superset(&stored.messages));
+        let is_member = stored.voters.contains(&stored.replica);
+        require(
+            is_offered || !is_member || stored.messages.is_empty(),
+            "an advice serves each member's messages",
+        )?;
+    }
+    Ok(())
+}
+
+/// Follows the advice on a backup, which must work after any history.
+fn check_restore(world: &World, backup: &Stored) -> Result<(), &'static str> {
+    let mut restored = world.clone();
+    restored.directories = [(backup.replica, backup.clone())].into();
+    if restored.recover(backup.replica).is_none() {
+        return Ok(());
+    }
+    let plan = plan(&restored).ok_or("a restored backup starts")?;
+    let served = restored.elect(&plan).map(|leader| leader.messages);
+    require(
+        served.as_ref() == Some(&backup.messages),
+        "a restored backup is served",
+    )
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Outcome {
+    Continued,
+    Started,
+    WarnedOfLoss,
+    Refused,
+}
+
+fn check(world: &World) -> Result<Outcome, &'static str> {
+    if let Some(backup) = &world.backup {
+        check_restore(world, backup)?;
+    }
+    let Some(plan) = plan(world) else {
+        require(!must_continue(world), "an intact majority starts")?;
+        return check_refusal(world).map(|()| Outcome::Refused);
+    };
+    let served = check_start(world, &plan)?;
+    if must_continue(world) {
+        let is_whole = served.messages == world.last_run.messages && plan.loss.is_none();
+        return require(is_whole, "an intact majority is served").map(|()| Outcome::Continued);
+    }
+    Ok(match plan.loss {
+        Some(_) => Outcome::WarnedOfLoss,
+        None => Outcome::Started,
+    })
+}
+
+/// Checks each state that up to `length` steps reach, the shortest histories first.
+fn check_histories(first: World, length: usize) {
+    let hasher = RandomState::new();
+    let mut seen = HashSet::new();
+    let mut outcomes = BTreeMap::<Outcome, usize>::new();
+    let mut frontier = vec![(first, Vec::new())];
+    for remaining in (0..length).rev() {
+        for (world, history) in std::mem::take(&mut frontier) {
+            for step in steps(&world) {
+                let next = after(&world, step).filter(|next| seen.insert(hasher.hash_one(next)));
+                let Some(next) = next else {
+                    continue;
+                };
+                let history = [&history[..], &[step]].concat();
+                let outcome = check(&next).unwrap_or_else(|rule| {
+                    panic!("broken: {rule}\n{history:?}\n{:?}\n{next:?}", plan(&next))
+                });
+                *outcomes.entry(outcome).or_default() += 1;
+                if remaining > 0 {
+                    frontier.push((next, history));
+                }
+            }
+        }
+    }
+    println!("up to {length} steps: {outcomes:?}");
+    assert_eq!(outcomes.len(), 4, "each outcome occurs: {outcomes:?}");
+}
+
+fn after_first_run(founders: NodeId) -> World {
+    after(&World::half_started(founders, 0), Step::Run(None)).unwrap()
+}
+
+#[test]
+fn all_histories_of_one_founder_obey_the_rules() {
+    check_histories(after_first_run(1), 5);
+}
+
+#[test]
+fn all_histories_of_three_founders_obey_the_rules() {
+    check_histories(after_first_run(3), 4);
+}
+
+#[test]
+fn all_histories_of_five_founders_obey_the_rules() {
+    check_histories(after_first_run(5), 3);
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn manual_longer_histories_obey_the_rules() {
+    check_histories(after_first_run(1), 6);
+    check_histories(after_first_run(3), 5);
+}
+
+#[test]
+fn a_first_start_that_was_killed_continues_with_all_founders() {
+    for created in 0..=3 {
+        let world = World::half_started(3, created);
+        let plan = plan(&world).unwrap();
+        assert_eq!(plan.started, Ids::from([1, 2, 3]));
+        assert_eq!(plan.bootstrapped, (created + 1..=3).collect());
+        check_histories(world, 3);
+    }
+}

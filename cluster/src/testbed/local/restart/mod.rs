@@ -1,0 +1,54 @@
+//! Decides what `telegraft cluster` starts in a data directory, for
+//! [`Extras::needs_only_majority`](super::Extras).
+//!
+//! 1. The decision comes before any write, so a refused start changes nothing.
+//! 2. A start serves one cluster, and names each directory that it does not use. ⚠ It never
+//!    bootstraps a new cluster beside a log.
+//!
+//! `directory.rs` reads the directories, and `clusters.rs` groups them. `decision.rs` plans the
+//! start, and `remedy.rs` finds the ways out of a refusal. These three steps after the reading are
+//! pure functions. `wording.rs` has the messages.
+
+mod clusters;
+mod decision;
+mod directory;
+#[cfg(test)]
+mod examples;
+#[cfg(test)]
+mod histories;
+#[cfg(test)]
+mod model;
+mod remedy;
+mod wording;
+
+use std::path::Path;
+
+pub(super) use decision::{Listing, Plan};
+pub(super) use wording::RESTORE_ADVICE;
+
+use super::{LocalError, layout};
+use crate::node::Survivor;
+
+/// Reads the replicas' directories in `data_dir`, plans the start, and prints its warnings. Returns
+/// none if no cluster has ever run there. Writes nothing.
+///
+/// # Errors
+/// The start is refused, or `data_dir` cannot be listed.
+pub(super) fn plan(data_dir: &Path, listing: &Listing) -> Result<Option<Plan>, LocalError> {
+    let directories = directory::read_all(data_dir)?;
+    if directories.is_empty() && !listing.is_recorded {
+        return Ok(None);
+    }
+    let Some(plan) = decision::decide(listing, &directories) else {
+        // This also reads the checkpoints, which would slow down a start that succeeds.
+        let mut recoverable: Vec<_> = directories.keys().copied().collect();
+        recoverable.retain(|id| Survivor::open(&layout::replica_dir(data_dir, *id)).is_ok());
+        let remedies = remedy::find_all(listing, &directories, &recoverable);
+        let refusal = wording::refusal(data_dir, &directories, &remedies);
+        return Err(LocalError::NotServing(refusal));
+    };
+    for warning in wording::warnings(data_dir, &directories, &plan) {
+        crate::say!("⚠ {warning}");
+    }
+    Ok(Some(plan))
+}

@@ -1,0 +1,93 @@
+//! Finds the steps after which a refused start succeeds.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::clusters::{self, Cluster};
+use super::decision::{Listing, decide};
+use super::directory::{Directories, Directory};
+use crate::raft::{LogIndex, NodeId, Term};
+
+/// A way to serve the messages of one cluster. No step deletes anything.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Remedy {
+    /// For each replica that stays, the number in the present name of its directory.
+    pub(super) kept: BTreeMap<NodeId, NodeId>,
+    /// The numbers of the directories to move away.
+    pub(super) moved_away: BTreeSet<NodeId>,
+    /// The replica to recover from, if the cluster has no majority.
+    pub(super) recovered: Option<NodeId>,
+}
+
+/// Returns a remedy for each cluster that can serve its messages again. `recoverable` has the
+/// numbers of the directories that `telegraft recover` can open.
+pub(super) fn find_all(
+    listing: &Listing,
+    directories: &Directories,
+    recoverable: &[NodeId],
+) -> Vec<Remedy> {
+    let clusters = clusters::group(directories);
+    let remedies = clusters.iter();
+    remedies
+        .filter_map(|cluster| find(listing, directories, recoverable, cluster))
+        .collect()
+}
+
+fn find(
+    listing: &Listing,
+    directories: &Directories,
+    recoverable: &[NodeId],
+    cluster: &Cluster,
+) -> Option<Remedy> {
+    let mut kept = newest_copies(cluster);
+    let after: Directories = kept
+        .iter()
+        .map(|(replica, number)| (*replica, directories[number].clone()))
+        .collect();
+    if !after.values().any(Directory::has_data) {
+        return None;
+    }
+    let mut recovered = None;
+    if decide(listing, &after).is_none() {
+        let (survivor, number) = newest_survivor(cluster, recoverable)?;
+        kept = [(survivor, number)].into();
+        recovered = Some(survivor);
+    }
+    let mut moved_away: BTreeSet<NodeId> = directories.keys().copied().collect();
+    for number in kept.values() {
+        moved_away.remove(number);
+    }
+    Some(Remedy {
+        kept,
+        moved_away,
+        recovered,
+    })
+}
+
+/// For each replica, the number of the directory with its newest readable log.
+fn newest_copies(cluster: &Cluster) -> BTreeMap<NodeId, NodeId> {
+    let mut copies: Vec<_> = cluster.directories.iter().collect();
+    copies.retain(|(_, directory)| directory.log.is_ok());
+    // A later copy replaces an earlier one in the map. Among equal logs, the right name wins.
+    copies.sort_by_key(|(number, copy)| (last_entry(copy), copy.owner() == Some(**number)));
+    let owners = copies.into_iter();
+    owners
+        .filter_map(|(number, directory)| Some((directory.owner()?, *number)))
+        .collect()
+}
+
+/// The replica to recover from, and the number of its directory.
+fn newest_survivor(cluster: &Cluster, recoverable: &[NodeId]) -> Option<(NodeId, NodeId)> {
+    let directories = cluster.directories.iter();
+    let survivors = directories.filter_map(|(number, directory)| {
+        let (owner, log) = (directory.owner()?, directory.log.as_ref().ok()?);
+        let is_fit =
+            directory.has_data() && log.members.contains(owner) && recoverable.contains(number);
+        is_fit.then_some((log.last, owner, *number))
+    });
+    let (_, owner, number) = survivors.max()?;
+    Some((owner, number))
+}
+
+fn last_entry(directory: &Directory) -> Option<(Term, LogIndex)> {
+    directory.log.as_ref().ok().map(|log| log.last)
+}

@@ -1,0 +1,181 @@
+//! The warnings of a start, and the text of a refusal.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::clusters;
+use super::decision::{Loss, Plan};
+use super::directory::{Directories, Directory};
+use super::remedy::Remedy;
+use crate::raft::NodeId;
+use crate::testbed::local::layout::replica_dir;
+
+/// The advice if no replica has the data.
+pub(crate) const RESTORE_ADVICE: &str = "restore a backup:
+  1. Move all node-<id> directories out of the data directory. Keep them: they may hold messages that the backup lacks.
+  2. Put the backup in the place of its replica's directory, and run `telegraft recover --data-dir DIR --yes` for it.
+  3. Start the cluster again.";
+
+pub(super) fn warnings(data_dir: &Path, directories: &Directories, plan: &Plan) -> Vec<String> {
+    let mut warnings = Vec::new();
+    match &plan.loss {
+        Some(Loss::EmptyChat) => warnings.push(format!(
+            "The cluster starts with an empty chat: it was started in {} before, but no replica's \
+             directory there holds any data. If you have a backup, stop the cluster and restore it.",
+            data_dir.display()
+        )),
+        Some(Loss::OlderData(returned)) => warnings.push(format!(
+            "The cluster goes back to older data. These replicas had been removed, and are members \
+             again: {}. The messages written since their removal are missing, including those of a \
+             recovered cluster that ran without them.",
+            list(returned)
+        )),
+        None => {}
+    }
+    if !plan.unused.is_empty() {
+        let mut warning = "The cluster does not use these directories, so it does not serve \
+                           messages that only they hold:"
+            .to_owned();
+        for number in &plan.unused {
+            warning += &describe(data_dir, *number, &directories[number]);
+        }
+        warnings.push(warning + "\nTo end this warning, move them out of the data directory.");
+    }
+    warnings
+}
+
+pub(super) fn refusal(data_dir: &Path, directories: &Directories, remedies: &[Remedy]) -> String {
+    let mut text = format!(
+        "the cluster in {} does not start, and nothing was changed. {}",
+        data_dir.display(),
+        reason(directories)
+    );
+    for (number, directory) in directories {
+        text += &describe(data_dir, *number, directory);
+    }
+    if remedies.is_empty() {
+        return format!(
+            "{text}\nIf you still have the replicas' original directories, put them back. \
+             Otherwise start a new cluster with another --data-dir, or {RESTORE_ADVICE}"
+        );
+    }
+    if remedies.len() > 1 {
+        text += "\nChoose one cluster, because their messages cannot be merged.";
+    }
+    for remedy in remedies {
+        let names = remedy.kept.values().map(|number| format!("node-{number}"));
+        text.push('\n');
+        if remedy.recovered.is_some() {
+            text += "If the other replicas' directories are lost for good, you can recover from ";
+            text += &list(names);
+            text += ". ⚠ Messages that it lacks are lost. Run:";
+        } else {
+            text += &format!("To serve the messages of {}, run:", list(names));
+        }
+        for command in commands(data_dir, remedy) {
+            text += &format!("\n  {command}");
+        }
+    }
+    text += "\nThen start the cluster again.";
+    if remedies.iter().any(|remedy| !remedy.moved_away.is_empty()) {
+        text += " Keep the moved directories: they may hold messages that the cluster lacks.";
+    }
+    if directories.values().any(|directory| directory.log.is_err()) {
+        text += &format!("\nIf an unusable directory had newer messages, {RESTORE_ADVICE}");
+    }
+    text
+}
+
+fn reason(directories: &Directories) -> &'static str {
+    let is_misnamed = |(number, directory): (&NodeId, &Directory)| {
+        directory.owner().is_some_and(|owner| owner != *number)
+    };
+    let mut clusters = clusters::group(directories);
+    clusters.retain(|cluster| cluster.directories.values().any(|found| found.has_data()));
+    let ids: BTreeSet<&str> = clusters.iter().map(|cluster| cluster.id).collect();
+    if directories.is_empty() {
+        "No replica's directory is left, and too few of its first replicas are still members to \
+         begin an empty chat."
+    } else if ids.len() > 1 {
+        "Its directories belong to separate clusters:"
+    } else if clusters.len() > 1 {
+        "Its directories belong to separate clusters, which were bootstrapped with the same id:"
+    } else if directories.iter().any(is_misnamed) {
+        "A directory has the name of another replica:"
+    } else {
+        "No majority of the voters has its data:"
+    }
+}
+
+/// Returns a new line that says what a directory holds.
+fn describe(data_dir: &Path, number: NodeId, directory: &Directory) -> String {
+    let mut line = format!("\n  {}", replica_dir(data_dir, number).display());
+    if let Some(identity) = &directory.identity {
+        let (cluster, owner) = (&identity.cluster_id, identity.node_id);
+        line += &format!(" belongs to cluster {cluster}, replica {owner}");
+        if owner != number {
+            line += &format!(" (its name must be node-{owner})");
+        }
+        line.push(',');
+    }
+    match &directory.log {
+        Ok(log) => format!("{line} last index {}", log.last.1),
+        Err(error) => format!("{line} cannot be used: {error}"),
+    }
+}
+
+/// The shell commands of a remedy.
+fn commands(data_dir: &Path, remedy: &Remedy) -> Vec<String> {
+    let path = |number| replica_dir(data_dir, number);
+    let mut renamed = remedy.kept.clone();
+    renamed.retain(|replica, number| replica != number);
+    // Whatever has a name that is needed must go first, or `mv` would move a directory into it.
+    let mut moved = remedy.moved_away.clone();
+    moved.extend(renamed.keys().filter(|replica| path(**replica).exists()));
+
+    let mut commands = Vec::new();
+    let aside = free_name(data_dir);
+    if !moved.is_empty() {
+        let sources: Vec<String> = moved.iter().map(|number| quote(&path(*number))).collect();
+        commands.push(format!("mkdir {}", quote(&aside)));
+        commands.push(format!("mv {} {}", sources.join(" "), quote(&aside)));
+    }
+    for (replica, number) in renamed {
+        let source = if moved.contains(&number) {
+            replica_dir(&aside, number)
+        } else {
+            path(number)
+        };
+        commands.push(format!("mv {} {}", quote(&source), quote(&path(replica))));
+    }
+    if let Some(replica) = remedy.recovered {
+        let directory = quote(&path(replica));
+        commands.push(format!("telegraft recover --data-dir {directory} --yes"));
+    }
+    commands
+}
+
+/// A new directory for the directories that a remedy moves away.
+fn free_name(data_dir: &Path) -> PathBuf {
+    let mut paths = (1..=u64::MAX).map(|number| data_dir.join(format!("unused-{number}")));
+    let free = paths.find(|path| !path.exists());
+    free.expect("no directory has that many entries")
+}
+
+/// Returns `path` as one word for a shell.
+fn quote(path: &Path) -> String {
+    let text = path.display().to_string();
+    if text
+        .chars()
+        .all(|char| char.is_ascii_alphanumeric() || "/._-".contains(char))
+    {
+        text
+    } else {
+        format!("'{}'", text.replace('\'', r"'\''"))
+    }
+}
+
+fn list(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let texts: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    texts.join(", ")
+}
