@@ -292,15 +292,10 @@ async fn emptied_replicas_that_have_bootstrapped_again_are_no_majority_and_the_a
 async fn emptied_replicas_wait_for_a_replica_that_finds_its_corruption_late() {
     let stored = Stored::stopped().await;
     stored.bootstrap_majority_again().await;
-    // Without this record, the directories do not show that they belong to two clusters.
-    fs::remove_file(stored.replica_dir(3).join("peers.json")).expect("it exists");
-    // The log is still intact when the launcher reads it.
-    let (segment, offset) = find(&stored.replica_dir(3), "first message", false);
-    let corrupt = stored.dir.path().join("corrupt");
-    fs::copy(&segment, &corrupt).expect("it exists");
-    flip_a_bit(&corrupt, offset);
-    let (corrupt, segment) = (corrupt.display(), segment.display());
-    let delay = format!("sleep 8 && mv '{corrupt}' '{segment}'");
+    // The launcher would refuse this directory at once, so it appears only after the decision.
+    stored.corrupt(3);
+    let (aside, place) = (stored.move_away(3), stored.replica_dir(3));
+    let delay = format!("sleep 8 && mv '{}' '{}'", aside.display(), place.display());
     let started = stored.start_with_slow_replica(&delay).await;
     let error = started.expect_err("the majority is empty").to_string();
     assert!(error.contains("have not met"), "{error}");

@@ -225,3 +225,31 @@ async fn founders_that_have_bootstrapped_again_are_refused_beside_an_original_di
     follow(&refused, "recover from node-3").await;
     stored.serves_twice(&[3]).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restored_majority_is_refused_beside_a_newer_log_and_the_advice_keeps_all_messages() {
+    let mut stored = Stored::stopped().await;
+    for id in [1, 2] {
+        stored.back_up(id);
+        let copy = stored.dir.path().join(format!("old-{id}"));
+        fs::rename(stored.dir.path().join("backup"), copy).expect("it exists");
+    }
+    stored.serves_twice(&[1, 2, 3]).await;
+    stored.put_back(&[1, 2]);
+    let refused = stored.refuses_twice().await.says(&["older copies"]);
+    follow(&refused, "recover from node-3").await;
+    stored.serves_twice(&[3]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_empty_chat_names_the_logs_that_lie_in_the_wrong_place() {
+    let stored = Stored::stopped().await;
+    let [one, two, _] = [1, 2, 3].map(|id| stored.move_away(id));
+    fs::create_dir(stored.replica_dir(1)).expect("it is created");
+    fs::rename(one, stored.replica_dir(1).join("node-1")).expect("it exists");
+    fs::rename(two, stored.replica_dir(2).with_extension("bak")).expect("it exists");
+    let stderr = fs::File::create(stored.dir.path().join("stderr")).expect("it is created");
+    stop(Launched::start_with(&["--data-dir", &stored.data_dir()], stderr.into()).await).await;
+    assert_says(&stored.stderr(), "node-1/node-1 holds a replica's log");
+    assert_says(&stored.stderr(), "node-2.bak holds a replica's log");
+}

@@ -3,11 +3,11 @@
 //! The cluster id is not enough for that. Founders that have lost their directories and bootstrap
 //! again get the same id, but are a new cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::directory::{Directories, Directory, LogEnd};
 use crate::log::descends_from;
-use crate::raft::NodeId;
+use crate::raft::{Members, NodeId};
 
 /// Logs by the ids of their replicas.
 pub(super) type Logs<'a> = BTreeMap<NodeId, &'a LogEnd>;
@@ -87,4 +87,32 @@ pub(super) fn can_elect(logs: &Logs, other_voters: impl Fn(NodeId) -> bool) -> b
             None => other_voters(voter),
         })
     })
+}
+
+/// The replicas whose `logs` are older copies that could elect a leader among themselves. ⚠ It would
+/// serve without the newer messages, and could overwrite them.
+///
+/// A replica that only lags behind is never among them. A majority stores each term before its
+/// leader writes an entry, and stores each change of voters before that change ends. So a majority
+/// that lacks either has forgotten it.
+pub(super) fn outdated_majority(logs: &Logs) -> BTreeSet<NodeId> {
+    let Some(newest) = logs.values().max_by_key(|log| log.last) else {
+        return BTreeSet::new();
+    };
+    let mut before_term = logs.clone();
+    before_term.retain(|_, log| log.current_term < newest.last.0);
+    let mut before_change = logs.clone();
+    before_change.retain(|_, log| !share_a_set_of_voters(&log.members, &newest.members));
+    let groups = [before_term, before_change].into_iter();
+    let majorities = groups.filter(|older| can_elect(older, |_| false));
+    majorities.flat_map(Logs::into_keys).collect()
+}
+
+/// Whether the voters are the same, or one change that is in progress leads from these to those.
+fn share_a_set_of_voters(one: &Members, other: &Members) -> bool {
+    let others = [&other.configuration.voters, &other.outgoing];
+    [&one.configuration.voters, &one.outgoing]
+        .into_iter()
+        .filter(|voters| !voters.is_empty())
+        .any(|voters| others.iter().any(|other| other.keys().eq(voters.keys())))
 }

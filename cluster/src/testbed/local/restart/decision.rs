@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::clusters::{self, Cluster, Logs, can_elect};
+use super::clusters::{self, Cluster, Logs, can_elect, outdated_majority};
 use super::directory::{Directories, Directory, LogEnd};
 use crate::log::have_same_origin;
 use crate::raft::NodeId;
@@ -55,14 +55,16 @@ pub(crate) struct Plan {
     /// The peer addresses in the log, for the members whose addresses `cluster.json` does not list.
     pub(crate) logged_addresses: BTreeMap<NodeId, String>,
     /// The members that do not start, because their directory is another replica's or cluster's,
-    /// or would lead alone.
+    /// or is part of an outdated majority.
     pub(crate) withheld: BTreeSet<NodeId>,
-    /// The listed replicas that are not members any more.
+    /// The replicas of the last run that are not members any more.
     pub(crate) retired: BTreeSet<NodeId>,
     /// All ids that `cluster.json` lists as removed after this start.
     pub(crate) removed: BTreeSet<NodeId>,
     /// The numbers of the directories that no started replica uses.
     pub(crate) unused: BTreeSet<NodeId>,
+    /// The members with another launcher, if there is no majority without them.
+    pub(super) awaited: BTreeSet<NodeId>,
     pub(super) loss: Option<Loss>,
 }
 
@@ -158,7 +160,7 @@ impl Situation<'_> {
         (!is_in_doubt).then_some(plan)
     }
 
-    /// Whether a member can only be one that the user has started with `telegraft node`.
+    /// Whether a member may be one that the user starts with `telegraft node`.
     fn runs_elsewhere(&self, id: NodeId) -> bool {
         self.listing.is_recorded && !self.listing.names(id) && !self.directories.contains_key(&id)
     }
@@ -171,24 +173,57 @@ impl Situation<'_> {
 
     /// Plans the start of `cluster` with the replicas that `may_start`; none without a majority.
     fn plan_among(&self, cluster: &Cluster, may_start: impl Fn(NodeId) -> bool) -> Option<Plan> {
-        let listing = self.listing;
         let logs = cluster.logs(&may_start);
         // Only a voter's log counts. A leader that has removed itself may be the only replica with
         // that entry, and then the others need its vote.
         let voters = logs.iter().filter(|(id, log)| log.members.is_voter(**id));
         let (&voter, &newest) = voters.max_by_key(|(_, log)| log.last)?;
+        let mut plan = self.choose_replicas(cluster, voter, newest, &may_start);
+        plan.bootstrapped = self.founders_to_bootstrap(cluster, &plan);
+
+        let logs = cluster.logs(|id| plan.started.contains(&id));
+        if !can_elect(&logs, |id| plan.bootstrapped.contains(&id)) {
+            plan.awaited = newest.members.all().into_keys().collect();
+            plan.awaited.retain(|id| self.runs_elsewhere(*id));
+        }
+        let other_voters = |id| plan.bootstrapped.contains(&id) || plan.awaited.contains(&id);
+        if !can_elect(&logs, other_voters) || self.has_blank_majority(newest, &plan) {
+            return None;
+        }
+        plan.removed = &(&self.past_ids() - &plan.started) - &plan.withheld;
+        if !self.listing.is_recorded {
+            // It is unknown which replicas the last run had.
+            plan.retired.clear();
+        }
+        plan.unused = self.directories.keys().copied().collect();
+        plan.unused.retain(|id| !plan.started.contains(id));
+        plan.loss = self.loss(cluster, &plan.started);
+        Some(plan)
+    }
+
+    /// Decides about each member in the `newest` log, which is that of `voter`, and about each
+    /// listed replica.
+    fn choose_replicas(
+        &self,
+        cluster: &Cluster,
+        voter: NodeId,
+        newest: &LogEnd,
+        may_start: impl Fn(NodeId) -> bool,
+    ) -> Plan {
+        let listing = self.listing;
+        let logs = cluster.logs(&may_start);
         let has_met = |id| self.directories[&voter].record_of(id).is_some();
 
         let mut plan = Plan::default();
         let members = newest.members.all();
         for (&id, &address) in &members {
             let is_listed = listing.listed.contains(&id);
-            let is_unfit = self.is_foreign(cluster, id) || is_outgrown(&logs, newest, id);
-            if is_listed && is_unfit {
+            let is_foreign = self.is_foreign(cluster, id);
+            if is_listed && is_foreign {
                 plan.withheld.insert(id);
             // ⚠ Founders that have bootstrapped again list all founders, but have never met a
             // removed one. That one must not return under its old id.
-            } else if is_listed || (may_start(id) && has_met(id) && !is_unfit) {
+            } else if is_listed || (may_start(id) && has_met(id) && !is_foreign) {
                 plan.started.insert(id);
             } else {
                 continue;
@@ -205,20 +240,23 @@ impl Situation<'_> {
                 plan.retired.insert(id);
             } else {
                 plan.started.insert(id);
+                if !listing.is_recorded {
+                    let address = logs.values().find_map(|log| log.members.all().remove(&id));
+                    plan.logged_addresses
+                        .extend(address.map(|address| (id, address.to_owned())));
+                }
             }
         }
-        plan.bootstrapped = self.founders_to_bootstrap(cluster, &plan);
-
-        let logs = cluster.logs(|id| plan.started.contains(&id));
-        let other_voters = |id| plan.bootstrapped.contains(&id) || self.runs_elsewhere(id);
-        if !can_elect(&logs, other_voters) || self.has_blank_majority(newest, &plan) {
-            return None;
+        for id in outdated_majority(&cluster.logs(|id| plan.started.contains(&id))) {
+            plan.started.remove(&id);
+            if members.contains_key(&id) {
+                plan.withheld.insert(id);
+            } else {
+                plan.logged_addresses.remove(&id);
+                plan.retired.insert(id);
+            }
         }
-        plan.removed = &(&self.past_ids() - &plan.started) - &plan.withheld;
-        plan.unused = self.directories.keys().copied().collect();
-        plan.unused.retain(|id| !plan.started.contains(id));
-        plan.loss = self.loss(cluster, &plan.started);
-        Some(plan)
+        plan
     }
 
     /// The founders that a killed first start has not reached. ⚠ An emptied replica has forgotten
@@ -256,7 +294,7 @@ impl Situation<'_> {
             return Some(Loss::EmptyChat);
         }
         let returned = started & &self.listing.removed;
-        let listed = cluster.logs(|id| self.listing.listed.contains(&id));
+        let listed = cluster.logs(|id| self.listing.listed.contains(&id) && started.contains(&id));
         let is_older = !returned.is_empty() && !can_elect(&listed, |_| false);
         is_older.then_some(Loss::OlderData(returned))
     }
@@ -296,13 +334,6 @@ impl Situation<'_> {
             logs.keys().any(|id| contested.contains(id)) && can_elect(&logs, |_| false)
         })
     }
-}
-
-/// Whether replica `id` has a copy from the time when it was the only voter. ⚠ It would lead alone,
-/// beside the others. The change that ended that time needed its log, so no crash can explain this.
-fn is_outgrown(logs: &Logs, newest: &LogEnd, id: NodeId) -> bool {
-    let is_alone = |log: &&LogEnd| log.members.has_only_voter(id);
-    logs.get(&id).is_some_and(is_alone) && !is_alone(&newest) && !newest.members.is_joint()
 }
 
 /// Whether so many `logs` still list `removed` that no majority can have its removal. The next

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::env::FsDisk;
@@ -30,6 +30,8 @@ pub(super) struct LogEnd {
     /// The last entry, in the order in which Raft compares logs.
     pub(super) last: (Term, LogIndex),
     pub(super) members: Members,
+    /// The latest term that the replica has seen.
+    pub(super) current_term: Term,
 }
 
 impl Directory {
@@ -73,6 +75,28 @@ pub(super) fn read_all(data_dir: &Path) -> Result<Directories, LocalError> {
     Ok(directories)
 }
 
+/// Finds the logs that a slip in a restore has left where no replica reads them: in `data_dir`
+/// itself, under another name, or one level too deep.
+pub(super) fn find_stray_logs(data_dir: &Path) -> Vec<PathBuf> {
+    let mut places = vec![data_dir.to_owned()];
+    for path in children(data_dir) {
+        if path.file_name().and_then(layout::replica_id).is_some() {
+            places.extend(children(&path));
+        } else {
+            places.push(path);
+        }
+    }
+    places.retain(|path| matches!(has_log(&FsDisk, path), Ok(true)));
+    places.sort();
+    places
+}
+
+/// What can be listed of the entries of `path`.
+fn children(path: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let entries = fs::read_dir(path).into_iter().flatten().flatten();
+    entries.map(|entry| entry.path())
+}
+
 /// Returns none if no replica has run in `path`.
 fn read(path: &Path) -> Option<Directory> {
     let mut directory = Directory {
@@ -110,5 +134,6 @@ fn read_into(directory: &mut Directory, path: &Path) -> Result<Option<LogEnd>, B
     Ok(Some(LogEnd {
         last: (term, index),
         members: restored.in_force(),
+        current_term: restored.hard_state.term,
     }))
 }

@@ -34,10 +34,19 @@ fn directory(cluster_id: &str, last_index: LogIndex, voters: &[NodeId]) -> Direc
         }),
         log: Ok(LogEnd {
             last: (1, last_index),
+            current_term: 1,
             members,
         }),
         met: [1, 2, 3].map(|id| (id, String::new())).into(),
     }
+}
+
+/// The same, while the voters change from `old` to `new`.
+fn changing(last_index: LogIndex, old: &[NodeId], new: &[NodeId]) -> Directory {
+    let mut directory = directory(OLD, last_index, new);
+    let members = &mut directory.log.as_mut().unwrap().members;
+    members.outgoing = old.iter().map(|id| (*id, String::new())).collect();
+    directory
 }
 
 /// The directory of a founder that has bootstrapped again, and has met only `peer` since.
@@ -126,7 +135,7 @@ fn old_replicas_do_not_return_beside_a_recovered_one_that_is_listed_as_removed()
 fn a_leader_starts_if_only_its_own_log_has_its_removal() {
     let directories = [
         (1, directory(OLD, 21, &[2])),
-        (2, directory(OLD, 20, &[1, 2])),
+        (2, changing(20, &[1, 2], &[2])),
     ];
     assert_eq!(started(&known(&[], &[3]), directories), Some(vec![1, 2]));
 }
@@ -138,7 +147,7 @@ fn a_replica_starts_until_a_majority_has_its_removal() {
             if removal_is_on.contains(&id) {
                 (id, directory(OLD, 21, &[1, 2, 4]))
             } else {
-                (id, directory(OLD, 20, &[1, 2, 3, 4]))
+                (id, changing(20, &[1, 2, 3, 4], &[1, 2, 4]))
             }
         });
         started(&known(&[4], &[]), directories)
@@ -178,7 +187,7 @@ fn a_log_does_not_retire_a_replica_that_it_has_never_met() {
     let directories = [
         (1, directory(OLD, 20, &[1, 2, 3])),
         (2, directory(OLD, 20, &[1, 2, 3])),
-        (4, directory(OLD, 10, &[1, 2, 3, 4])),
+        (4, changing(10, &[1, 2, 3], &[1, 2, 3, 4])),
     ];
     let all = Some(vec![1, 2, 3, 4]);
     assert_eq!(started(&known(&[4], &[]), directories), all);
@@ -224,7 +233,8 @@ fn a_majority_starts_beside_the_directory_of_an_unrelated_cluster() {
 #[test]
 fn members_with_another_launcher_may_be_needed_for_the_majority() {
     let directories = [(1, directory(OLD, 20, &[1, 4, 5]))];
-    assert_eq!(started(&known(&[], &[2, 3]), directories), Some(vec![1]));
+    let plan = decide(&known(&[], &[2, 3]), &named(directories)).unwrap();
+    assert_eq!((plan.started, plan.awaited), ([1].into(), [4, 5].into()));
 }
 
 #[test]
@@ -249,4 +259,33 @@ fn the_advice_recovers_from_the_newest_log_that_recover_accepts() {
         let recovered = remedies.first().and_then(|remedy| remedy.recovered);
         assert_eq!(recovered, survivor);
     }
+}
+
+#[test]
+fn a_majority_may_lack_the_newest_entries_but_not_their_term() {
+    let started_with = |current_term| {
+        let mut newest = directory(OLD, 20, &[1, 2, 3]);
+        let mut older = newest.clone();
+        let log = newest.log.as_mut().unwrap();
+        (log.last, log.current_term) = ((2, 21), 2);
+        older.log.as_mut().unwrap().current_term = current_term;
+        started(
+            &known(&[], &[]),
+            [(1, older.clone()), (2, older), (3, newest)],
+        )
+    };
+    assert_eq!(started_with(2), Some(vec![1, 2, 3]));
+    assert_eq!(started_with(1), None);
+}
+
+#[test]
+fn a_majority_may_lack_the_beginning_of_a_change_but_not_its_end() {
+    let started_with = |newest: Directory| {
+        let older = directory(OLD, 20, &[1, 2, 3]);
+        let directories = [(1, older.clone()), (2, older), (4, newest)];
+        started(&known(&[4], &[]), directories)
+    };
+    let begun = changing(21, &[1, 2, 3], &[1, 2, 3, 4]);
+    assert_eq!(started_with(begun), Some(vec![1, 2, 3, 4]));
+    assert_eq!(started_with(directory(OLD, 22, &[1, 2, 3, 4])), None);
 }

@@ -68,8 +68,8 @@ fn require(holds: bool, rule: &'static str) -> Result<(), &'static str> {
     holds.then_some(()).ok_or(rule)
 }
 
-/// Checks a start, and returns the log that it serves.
-fn check_start(world: &World, plan: &Plan) -> Result<Stored, &'static str> {
+/// Checks which directories a start uses.
+fn check_choice(world: &World, plan: &Plan) -> Result<(), &'static str> {
     let started = world.started(plan);
     let is_one = started.iter().all(|up| up.cluster == started[0].cluster);
     require(is_one, "it starts one cluster")?;
@@ -86,11 +86,20 @@ fn check_start(world: &World, plan: &Plan) -> Result<Stored, &'static str> {
     require(
         is_new == (plan.loss == Some(Loss::EmptyChat)),
         "it warns of an empty chat",
-    )?;
+    )
+}
 
+/// Checks a start, and returns the log that it serves.
+fn check_start(world: &World, plan: &Plan) -> Result<Stored, &'static str> {
+    check_choice(world, plan)?;
+    let started = world.started(plan);
     let mut prepared = world.clone();
     prepared.prepare(plan);
     let served = prepared.elect(plan).ok_or("its replicas elect a leader")?;
+    let has_all = started
+        .iter()
+        .all(|up| served.messages.is_superset(&up.messages));
+    require(has_all, "it serves the messages of all its replicas")?;
     let last_run = &world.last_run;
     // Nothing shows the loss if the user has replaced a directory of the last run, or if the only
     // record of that run is gone.
@@ -199,6 +208,12 @@ fn check(world: &World) -> Result<Outcome, &'static str> {
         require(!must_continue(world), "an intact majority starts")?;
         return check_refusal(world).map(|()| Outcome::Refused);
     };
+    if !plan.awaited.is_empty() {
+        // A lost member that no file lists looks like one with another launcher. Nothing is served.
+        check_choice(world, &plan)?;
+        let is_stuck = world.elect(&plan).is_none() && !must_continue(world);
+        return require(is_stuck, "it waits only without a majority").map(|()| Outcome::Refused);
+    }
     let served = check_start(world, &plan)?;
     if must_continue(world) {
         let is_whole = served.messages == world.last_run.messages && plan.loss.is_none();

@@ -26,6 +26,8 @@ use std::path::Path;
 pub(super) use decision::{Listing, Plan};
 pub(super) use wording::RESTORE_ADVICE;
 
+use decision::Loss;
+
 use super::{LocalError, layout};
 use crate::node::Survivor;
 
@@ -37,6 +39,7 @@ use crate::node::Survivor;
 pub(super) fn plan(data_dir: &Path, listing: &Listing) -> Result<Option<Plan>, LocalError> {
     let directories = directory::read_all(data_dir)?;
     if directories.is_empty() && !listing.is_recorded {
+        warn_of_stray_logs(data_dir);
         return Ok(None);
     }
     let Some(plan) = decision::decide(listing, &directories) else {
@@ -50,5 +53,14 @@ pub(super) fn plan(data_dir: &Path, listing: &Listing) -> Result<Option<Plan>, L
     for warning in wording::warnings(data_dir, &directories, &plan) {
         crate::say!("⚠ {warning}");
     }
+    if plan.loss == Some(Loss::EmptyChat) {
+        warn_of_stray_logs(data_dir);
+    }
     Ok(Some(plan))
+}
+
+fn warn_of_stray_logs(data_dir: &Path) {
+    for path in directory::find_stray_logs(data_dir) {
+        crate::say!("⚠ {}", wording::stray_log(&path));
+    }
 }

@@ -23,8 +23,10 @@ pub(super) struct Stored {
     pub(super) origins: Vec<u64>,
     pub(super) messages: BTreeSet<u64>,
     pub(super) voters: Ids,
-    /// The log's last index, which is also its term.
+    /// The time of the log's last entry. It orders logs as their terms and indexes do.
     pub(super) last: u64,
+    /// Each run and each recovery has a term of its own.
+    term: u64,
     cluster_id: String,
     directory_id: u64,
     met: BTreeMap<NodeId, u64>,
@@ -95,6 +97,7 @@ impl World {
             messages: BTreeSet::new(),
             voters: (1..=self.listing.founders).collect(),
             last: 0,
+            term: 0,
             // The id is a hash of the founders' addresses, so each bootstrap gives the same one.
             cluster_id: "founders".to_owned(),
             directory_id: self.tick(),
@@ -125,6 +128,7 @@ impl World {
         stored.cluster_id += &format!(".recovered-{now}");
         stored.voters = [stored.replica].into();
         stored.last += 1;
+        stored.term += 1;
         Some(())
     }
 
@@ -175,10 +179,11 @@ impl World {
     }
 
     /// Runs the cluster, changes its members, and sends a message. Returns none if the cluster
-    /// refuses the change.
+    /// has no majority for that.
     pub(super) fn run(&mut self, plan: &Plan, change: Option<Change>) -> Option<()> {
         self.prepare(plan);
-        let mut leader = self.elect(plan).expect("a leader");
+        let mut leader = self.elect(plan)?;
+        leader.term = self.tick();
         let mut running: Ids = self.started(plan).iter().map(|up| up.replica).collect();
         running.retain(|id| leader.voters.contains(id));
         self.replicate(&mut leader, &running);
@@ -247,7 +252,8 @@ impl Stored {
                 directory_id: self.directory_id.to_string(),
             }),
             log: Ok(LogEnd {
-                last: (self.last, self.last),
+                last: (self.term, self.last),
+                current_term: self.term,
                 members: configuration.into(),
             }),
             met: met.map(|(id, known)| (*id, known.to_string())).collect(),

@@ -26,10 +26,13 @@ pub(super) fn find_all(
     recoverable: &[NodeId],
 ) -> Vec<Remedy> {
     let clusters = clusters::group(directories);
-    let remedies = clusters.iter();
-    remedies
+    let mut remedies: Vec<Remedy> = clusters
+        .iter()
         .filter_map(|cluster| find(listing, directories, recoverable, cluster))
-        .collect()
+        .collect();
+    // Those that need no recovery come first, because a recovery cannot be undone.
+    remedies.sort_by_key(|remedy| remedy.recovered.is_some());
+    remedies
 }
 
 fn find(
@@ -82,9 +85,9 @@ fn newest_survivor(cluster: &Cluster, recoverable: &[NodeId]) -> Option<(NodeId,
         let (owner, log) = (directory.owner()?, directory.log.as_ref().ok()?);
         let is_fit =
             directory.has_data() && log.members.contains(owner) && recoverable.contains(number);
-        is_fit.then_some((log.last, owner, *number))
+        is_fit.then_some((log.last, owner == *number, owner, *number))
     });
-    let (_, owner, number) = survivors.max()?;
+    let (_, _, owner, number) = survivors.max()?;
     Some((owner, number))
 }
 

@@ -21,16 +21,24 @@ pub(super) fn warnings(data_dir: &Path, directories: &Directories, plan: &Plan) 
     match &plan.loss {
         Some(Loss::EmptyChat) => warnings.push(format!(
             "The cluster starts with an empty chat: it was started in {} before, but no replica's \
-             directory there holds any data. If you have a backup, stop the cluster and restore it.",
+             directory there holds any data. If that is not what you want, stop it, and {RESTORE_ADVICE}",
             data_dir.display()
         )),
         Some(Loss::OlderData(returned)) => warnings.push(format!(
-            "The cluster goes back to older data. These replicas had been removed, and are members \
-             again: {}. The messages written since their removal are missing, including those of a \
-             recovered cluster that ran without them.",
+            "The cluster goes back to its earlier members. These replicas had been removed, and \
+             start again: {}. The messages written since their removal are missing, including those \
+             of a recovered cluster that ran without them.",
             list(returned)
         )),
         None => {}
+    }
+    if !plan.awaited.is_empty() {
+        warnings.push(format!(
+            "The cluster has no majority without these members, which have no directory here: {}. \
+             It waits for them, so start them with `telegraft node`. If they are lost for good, stop \
+             the cluster, and run `telegraft recover --data-dir DIR` for a surviving replica.",
+            list(&plan.awaited)
+        ));
     }
     if !plan.unused.is_empty() {
         let mut warning = "The cluster does not use these directories, so it does not serve \
@@ -39,9 +47,22 @@ pub(super) fn warnings(data_dir: &Path, directories: &Directories, plan: &Plan) 
         for number in &plan.unused {
             warning += &describe(data_dir, *number, &directories[number]);
         }
-        warnings.push(warning + "\nTo end this warning, move them out of the data directory.");
+        warning += "\nIf you do not need them, move them out of the data directory. To serve one of \
+                    them instead, stop the cluster, move all other node-<id> directories out, and \
+                    start it again: it then says if a step is missing.";
+        warnings.push(warning);
     }
     warnings
+}
+
+pub(super) fn stray_log(path: &Path) -> String {
+    format!(
+        "The chat is empty, although {} holds a replica's log. A replica reads only node-<id> in \
+         the data directory, with its own id. To serve that log, stop the cluster, and restore it \
+         as a backup. `telegraft recover --data-dir {}` shows the id, and changes nothing.",
+        path.display(),
+        quote(path)
+    )
 }
 
 pub(super) fn refusal(data_dir: &Path, directories: &Directories, remedies: &[Remedy]) -> String {
@@ -62,11 +83,14 @@ pub(super) fn refusal(data_dir: &Path, directories: &Directories, remedies: &[Re
     if remedies.len() > 1 {
         text += "\nChoose one cluster, because their messages cannot be merged.";
     }
-    for remedy in remedies {
+    for (choice, remedy) in (1..).zip(remedies) {
         let names = remedy.kept.values().map(|number| format!("node-{number}"));
         text.push('\n');
+        if remedies.len() > 1 {
+            text += &format!("Choice {choice}: ");
+        }
         if remedy.recovered.is_some() {
-            text += "If the other replicas' directories are lost for good, you can recover from ";
+            text += "If you cannot put back the other replicas' latest directories, recover from ";
             text += &list(names);
             text += ". ⚠ Messages that it lacks are lost. Run:";
         } else {
@@ -93,6 +117,7 @@ fn reason(directories: &Directories) -> &'static str {
     let mut clusters = clusters::group(directories);
     clusters.retain(|cluster| cluster.directories.values().any(|found| found.has_data()));
     let ids: BTreeSet<&str> = clusters.iter().map(|cluster| cluster.id).collect();
+    let mut logs = clusters.iter().map(|cluster| cluster.logs(|_| true));
     if directories.is_empty() {
         "No replica's directory is left, and too few of its first replicas are still members to \
          begin an empty chat."
@@ -102,6 +127,9 @@ fn reason(directories: &Directories) -> &'static str {
         "Its directories belong to separate clusters, which were bootstrapped with the same id:"
     } else if directories.iter().any(is_misnamed) {
         "A directory has the name of another replica:"
+    } else if logs.any(|logs| !clusters::outdated_majority(&logs).is_empty()) {
+        "No majority of the voters has its latest data. Some directories are older copies, which could \
+         elect a leader that lacks the newer messages:"
     } else {
         "No majority of the voters has its data:"
     }
@@ -119,6 +147,13 @@ fn describe(data_dir: &Path, number: NodeId, directory: &Directory) -> String {
         line.push(',');
     }
     match &directory.log {
+        Ok(log)
+            if directory
+                .owner()
+                .is_some_and(|id| !log.members.contains(id)) =>
+        {
+            format!("{line} last index {}, not a member", log.last.1)
+        }
         Ok(log) => format!("{line} last index {}", log.last.1),
         Err(error) => format!("{line} cannot be used: {error}"),
     }
