@@ -126,7 +126,7 @@ async fn a_fault_after_the_loss_of_the_quorum_names_that_cause() {
         let explained = run_in(dir.path(), &format!("{bench} --explain")).await;
         explained
             .exits_with(0)
-            .says(&["from 400ms on, the faults leave 3 replicas without a quorum"]);
+            .says(&["from 400ms on, the faults leave the cluster of 3 replicas without a quorum"]);
         let ended = run_in(dir.path(), &format!("{bench} --out results")).await;
         let ended = ended.exits_with(1).says(&[
             "the earlier faults left no quorum",

@@ -62,6 +62,14 @@ pub(crate) struct Outage {
     pub(crate) is_unended: bool,
 }
 
+/// An outage that began only with a write long after its fault.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LateOutage {
+    /// The time from the fault until that write.
+    pub(crate) delay_ms: f64,
+    pub(crate) new_leader_ms: f64,
+}
+
 impl FaultPlan {
     /// For example `kill leader`.
     pub(crate) fn name(&self) -> String {
@@ -123,10 +131,10 @@ impl Run {
         self.judge_gap(fault.gap_ms?, simultaneous)
     }
 
-    /// Returns how long after its fault an outage began, if rare writes made it too short. Of
-    /// several, it returns the longest delay.
-    pub(crate) fn late_outage_ms(&self) -> Option<f64> {
-        let delays_ms = self.faults.iter().filter_map(|fault| {
+    /// Returns the outage that rare writes made too short. Of several, it returns the one with
+    /// the longest delay.
+    pub(crate) fn late_outage(&self) -> Option<LateOutage> {
+        let outages = self.faults.iter().filter_map(|fault| {
             // A handover has no time until a new leader.
             let new_leader_ms = fault.new_leader_ms?;
             let outage_ms = self.outage_of(fault)?.ms;
@@ -135,10 +143,14 @@ impl Run {
             let is_first_gap = fault.first_write_ms? + 1.0 >= delay_ms + outage_ms;
             let is_late = outage_ms > 0.0 && delay_ms > MAX_LATE_SHARE * outage_ms;
             // If the clients' timeout decides the outage, an earlier write would not lengthen it.
-            (is_late && is_first_gap && !outlasts_election(outage_ms, new_leader_ms))
-                .then_some(delay_ms)
+            (is_late && is_first_gap && !outlasts_election(outage_ms, new_leader_ms)).then_some(
+                LateOutage {
+                    delay_ms,
+                    new_leader_ms,
+                },
+            )
         });
-        delays_ms.reduce(f64::max)
+        outages.max_by(|a, b| a.delay_ms.total_cmp(&b.delay_ms))
     }
 
     /// Decides whether the gap after some faults is an outage. Returns `None` if there is nothing

@@ -100,3 +100,10 @@ fn a_table_of_outages_gives_the_timeout_of_clients_that_waited_for_a_paused_lead
         assert_eq!(table.contains("wait up to 900 ms"), has_waited, "{table}");
     }
 }
+
+#[test]
+fn the_note_on_a_late_outage_gives_the_time_without_a_leader() {
+    let dir = with_fault("kill", "leader", "2640,10,true,687,1650");
+    let text = table_text(&dir, "failover");
+    assert!(text.contains("It had no leader for 687 ms"), "{text}");
+}

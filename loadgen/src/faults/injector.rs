@@ -12,7 +12,7 @@ use telegraft_generator::driver::START_LIMIT;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::quorum::REMEDY;
+use super::quorum::{REMEDY, REPLACE_REMEDY};
 use super::targets::Link;
 use crate::launch::{Launcher, combine_faults};
 
@@ -52,7 +52,7 @@ pub enum FaultError {
     NoQuorum(Duration),
     /// Likewise, while a killed replica still waits for its replacement.
     #[error(
-        "the earlier faults left no quorum, so the fault at {0:?} found no target: use more --replicas, or leave more time between a `replace` and other faults"
+        "the earlier faults left no quorum, so the fault at {0:?} found no target: {REPLACE_REMEDY}"
     )]
     NoQuorumToReplace(Duration),
     /// The fault targets a follower, and none is running.

@@ -9,11 +9,16 @@ use telegraft_formats::workload::{Fault, FaultAction, FaultTarget};
 pub(crate) const REMEDY: &str =
     "use more --replicas, or give the earlier faults a `for` that ends within the run";
 
+/// The remedy if a replacement is among the faults that lose the quorum. It cannot have a `for`.
+pub(crate) const REPLACE_REMEDY: &str =
+    "use more --replicas, or leave more time between a `replace` and other faults";
+
 /// A fault that is scheduled after a permanent loss of the quorum.
 #[derive(Debug, PartialEq)]
 pub(crate) struct StrandedFault {
     pub(crate) quorum_lost_at: Duration,
     pub(crate) at: Duration,
+    pub(crate) remedy: &'static str,
 }
 
 /// Returns the faults in the order in which they begin. Each fault waits for a leader, so among
@@ -27,8 +32,8 @@ pub(super) fn in_order(faults: &[Fault]) -> Vec<Fault> {
     faults
 }
 
-/// Returns the first stranded fault of a run. It assumes that new replicas join at once, so the
-/// loss of the quorum is certain.
+/// Returns the first stranded fault of a run. It assumes that new replicas join before any later
+/// fault, so the loss of the quorum is certain.
 pub(crate) fn stranded_fault(
     faults: &[Fault],
     replicas: usize,
@@ -38,31 +43,38 @@ pub(crate) fn stranded_fault(
     let mut down = 0;
     let mut lost_at = None;
     let mut is_leader_down = false;
+    // The replicas that were killed at `now` to be replaced. Without a quorum, they stay down.
+    let mut replaced = 0;
+    let mut now = Duration::ZERO;
     for fault in in_order(faults) {
         if let Some(quorum_lost_at) = lost_at {
             // The old leader steps down only after a timeout, so a simultaneous fault still finds it.
             let needs_follower =
                 fault.to == FaultTarget::Follower && fault.action != FaultAction::Add;
-            let lacks_target = is_leader_down || needs_follower && down + 1 >= voters;
+            let lacks_target = is_leader_down || needs_follower && down + replaced + 1 >= voters;
             if fault.at > quorum_lost_at || lacks_target {
                 return Some(StrandedFault {
                     quorum_lost_at,
                     at: fault.at,
+                    remedy: if replaced > 0 { REPLACE_REMEDY } else { REMEDY },
                 });
             }
+        }
+        if fault.at > now {
+            now = fault.at;
+            replaced = 0;
         }
         let outlasts_run = fault.lasts.is_none_or(|lasts| fault.at + lasts >= duration);
         match fault.action {
             FaultAction::Add => voters += 1,
+            FaultAction::Replace => replaced += 1,
             FaultAction::Kill | FaultAction::Pause | FaultAction::Partition if outlasts_run => {
                 down += 1;
-                if down * 2 >= voters {
-                    lost_at = Some(fault.at);
-                    is_leader_down = fault.to == FaultTarget::Leader;
-                }
             }
-            _ => {}
+            _ => continue,
         }
+        lost_at = ((down + replaced) * 2 >= voters).then_some(now);
+        is_leader_down = fault.to == FaultTarget::Leader;
     }
     None
 }
@@ -92,6 +104,8 @@ mod tests {
             "1s kill follower, 2s kill follower, 4s kill follower",
             "1s pause leader 20s, 2s partition follower, 4s restart leader",
             "1s add, 1s kill follower, 2s kill follower, 4s add",
+            "1s kill follower, 2s replace follower, 4s kill leader",
+            "2s replace follower, 2s replace follower, 4s kill leader",
         ] {
             assert_eq!(stranded(3, schedule), Some([2, 4]), "{schedule}");
         }

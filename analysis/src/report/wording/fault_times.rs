@@ -10,7 +10,7 @@ use super::varied::label_among;
 use crate::groups::group::Group;
 use crate::input::faults::maintenance::{OLD_JOIN_PAUSES_MS, SHORT_JOIN_S};
 use crate::input::run::Run;
-use crate::lists::{text_if, up_to};
+use crate::lists::{span, text_if, up_to};
 use crate::number::sig3;
 use crate::report::document::Text;
 
@@ -55,18 +55,16 @@ fn having<'g, 'a>(groups: &[&'g Group<'a>], applies: impl Fn(&Run) -> bool) -> V
 
 /// Says that outages are too short, if they began only with a write long after the fault.
 pub(crate) fn rare_writes(groups: &[&Group<'_>]) -> Option<TimingNote> {
-    let affected = having(groups, |run| run.late_outage_ms().is_some());
+    let affected = having(groups, |run| run.late_outage().is_some());
     let runs = groups.iter().flat_map(|group| &group.included_runs);
-    let delays_ms: Vec<f64> = runs
-        .clone()
-        .filter_map(|run| run.late_outage_ms())
-        .collect();
-    let longest_ms = delays_ms.iter().copied().reduce(f64::max)?;
+    let outages: Vec<_> = runs.clone().filter_map(|run| run.late_outage()).collect();
+    let longest_ms = outages.iter().map(|late| late.delay_ms).reduce(f64::max)?;
+    let elections = span(outages.iter().map(|late| late.new_leader_ms), sig3)?;
     Some(TimingNote {
         sentences: format!(
             "In {}{}, writes were too rare: the outage began up to {} ms after the fault, so the cluster was \
-             unavailable for longer. A higher rate of sends avoids this.",
-            some_of(delays_ms.len(), runs.count(), "trial"),
+             unavailable for longer. It had no leader for {elections} ms. A higher rate of sends measures the whole outage.",
+            some_of(outages.len(), runs.count(), "trial"),
             affected_among(&affected, groups),
             sig3(longest_ms)
         ),
@@ -76,7 +74,7 @@ pub(crate) fn rare_writes(groups: &[&Group<'_>]) -> Option<TimingNote> {
 
 /// The short form of [`rare_writes`], to follow a sentence. It may be empty.
 pub(crate) fn rare_writes_remark(groups: &[&Group<'_>]) -> String {
-    let affected = having(groups, |run| run.late_outage_ms().is_some());
+    let affected = having(groups, |run| run.late_outage().is_some());
     if affected.is_empty() {
         return String::new();
     }
@@ -99,7 +97,7 @@ pub(crate) fn old_join_pauses(groups: &[&Group<'_>]) -> Option<TimingNote> {
             affected_among(&affected, groups)
         ),
         phrase: Some(format!(
-            "join times include up to {OLD_JOIN_PAUSES_MS} ms of pauses"
+            "join times include up to {OLD_JOIN_PAUSES_MS} ms of the benchmark's pauses"
         )),
     })
 }

@@ -48,11 +48,11 @@ pub(super) fn warn_of_fault_schedules(runs: &[PlannedRun]) {
         let replicas = settings.replicas;
         if let Some(fault) = quorum::stranded_fault(&settings.workload.faults, replicas, duration) {
             warnings.insert(format!(
-                "from {:?} on, the faults leave {replicas} replicas without a quorum, so no leader can be elected. \
+                "from {:?} on, the faults leave the cluster of {replicas} replicas without a quorum, so no leader can be elected. \
                  The run fails if the fault at {:?} finds no target: {}",
                 fault.quorum_lost_at,
                 fault.at,
-                quorum::REMEDY
+                fault.remedy
             ));
         }
         for fault in &settings.workload.faults {
