@@ -25,6 +25,7 @@
 //!
 //! | module | subject |
 //! |---|---|
+//! | `threads` | locks, and blocking work beside async code |
 //! | `launch` | the processes of a cluster, and their links |
 //! | `hosts` | clusters on other machines, through an agent on each |
 //! | `scrape` | the replicas' metrics during a load |
@@ -48,5 +49,6 @@ mod launch;
 mod released;
 #[doc(hidden)]
 pub mod scrape;
+mod threads;
 
 pub use released::{audit, job, load, plan, results, run, suite, trace};

@@ -14,7 +14,7 @@ use telegraft_generator::engine::recorder::Window;
 use tokio::time::sleep_until;
 
 use super::flushes::stat_file;
-use crate::hosts::blocking;
+use crate::threads::blocking;
 
 /// The unit of a disk's statistics, whatever its real sectors are.
 const SECTOR_BYTES: u64 = 512;

@@ -28,9 +28,10 @@ use super::host_replicas::HostReplicas;
 use super::protocol::{HostDescription, Preparation, Request, Reservation, Reserved, json};
 use super::survey::{measure_round_trips, resolve};
 use super::workspace::Workspace;
-use super::{HostIndex, Hosts, Routing, blocking, echo, lock};
+use super::{HostIndex, Hosts, Routing, echo};
 use crate::launch::machine::CpuReading;
 use crate::launch::{Launcher as _, ResourceUsage};
+use crate::threads::{blocking, lock};
 
 /// The free space that a replica needs at its start, in bytes: two log segments, the ballast and a
 /// margin.

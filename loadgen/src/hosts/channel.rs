@@ -16,8 +16,8 @@ use rustix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::lock;
 use super::protocol::Request;
+use crate::threads::lock;
 
 const HEARTBEAT: Duration = Duration::from_secs(1);
 /// The other end counts as lost after this time without a message.

@@ -18,8 +18,9 @@ use telegraft_generator::stop::Stop;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::protocol::{HostState, Request, Reservation, Reserved, Step};
-use super::{HostError, HostIndex, Hosts, blocking, in_parallel, programs};
+use super::{HostError, HostIndex, Hosts, in_parallel, programs};
 use crate::launch::{Launcher, Launching, ResourceUsage, Spec, combine_faults, delay_links};
+use crate::threads::blocking;
 
 /// How often to check whether a new cluster is ready.
 const READY_POLL: Duration = Duration::from_millis(20);

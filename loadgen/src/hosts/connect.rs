@@ -28,7 +28,8 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::channel::{Channel, EndReason, Message};
 use super::meter::CopyProgress;
 use super::protocol::Request;
-use super::{HostError, HostIndex, Hosts, Roster, Routing, in_parallel, lock};
+use super::{HostError, HostIndex, Hosts, Roster, Routing, in_parallel};
+use crate::threads::lock;
 
 const SCRIPT: &str = include_str!("connect.sh");
 /// The prefix of the lines that the login script prints.

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use telegraft_cluster::say;
 
-use super::lock;
+use crate::threads::lock;
 
 /// Without a terminal, a slow copy prints a line this often.
 const LINE_INTERVAL: Duration = Duration::from_secs(5);

@@ -30,9 +30,10 @@ pub(crate) mod transfer;
 mod workspace;
 
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::thread;
 
+use crate::threads::lock;
 use channel::{Channel, ChannelError};
 use connect::Login;
 use protocol::Request;
@@ -243,18 +244,4 @@ fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> 
             .map(|thread| thread.join().expect("the work does not panic"))
             .collect()
     })
-}
-
-/// Runs blocking requests on another thread. The work starts at once, even before the future is
-/// polled.
-pub(crate) fn blocking<R: Send + 'static>(
-    work: impl FnOnce() -> R + Send + 'static,
-) -> impl Future<Output = R> + Send {
-    let working = tokio::task::spawn_blocking(work);
-    async { working.await.expect("the work does not panic") }
-}
-
-/// Locks `mutex`, even if a thread has panicked while it held the lock.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -10,7 +10,8 @@ use telegraft_formats::results::{Row as _, RunRow};
 
 use super::channel::ChannelError;
 use super::protocol::Request;
-use super::{HostError, HostIndex, Hosts, Routing, lock};
+use super::{HostError, HostIndex, Hosts, Routing};
+use crate::threads::lock;
 
 /// The size of a piece, in bytes. No heartbeat can pass during a piece, so even a slow link must
 /// carry one within a few seconds.

@@ -75,7 +75,7 @@ impl Workspace {
     /// Closes the sweeper's input, and waits for it to exit. Process 1 of a container may never
     /// reap an orphan.
     pub(super) fn reap_sweeper(&self) {
-        drop(super::lock(&self.sweeper).wait());
+        drop(crate::threads::lock(&self.sweeper).wait());
     }
 
     pub(super) fn remove(&self) {

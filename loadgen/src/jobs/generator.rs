@@ -25,7 +25,8 @@ use super::run::generators::{GeneratorWorker, RecordingUpload, prepare_remote_ge
 use super::{JobContext, JobError, Machines, bench, find_max, stress};
 use crate::hosts::protocol::{Request, json};
 use crate::hosts::survey::register_round_trips;
-use crate::hosts::{HostError, HostIndex, Hosts, agent, blocking};
+use crate::hosts::{HostError, HostIndex, Hosts, agent};
+use crate::threads::blocking;
 
 /// The part of a job that makes its runs.
 #[derive(Debug, Serialize, Deserialize)]

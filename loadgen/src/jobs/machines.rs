@@ -27,8 +27,9 @@ use super::{DATA, JobError, environment, new_nonce, result_dir};
 use crate::hosts::programs::Upload;
 use crate::hosts::protocol::Request;
 use crate::hosts::survey::{Survey, register_round_trips};
-use crate::hosts::{HostError, Hosts, blocking, cluster, overview};
+use crate::hosts::{HostError, Hosts, cluster, overview};
 use crate::launch::{Launcher, Spec, local};
+use crate::threads::blocking;
 
 /// Starts the clusters of a job. Dropping it ends the agents.
 #[derive(Debug)]

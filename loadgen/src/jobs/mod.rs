@@ -79,7 +79,7 @@ pub(crate) async fn environment(
 ) -> Result<Probed, ResultsError> {
     let directory = directory.to_owned();
     let build = build.clone();
-    crate::hosts::blocking(move || Probed::measure(&directory, &build, job_length)).await
+    crate::threads::blocking(move || Probed::measure(&directory, &build, job_length)).await
 }
 
 /// The warm-up and the measured duration of a run.

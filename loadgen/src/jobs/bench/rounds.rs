@@ -13,8 +13,8 @@ use telegraft_formats::workload::bounds::MAX_RUNS;
 use super::SuiteTotals;
 use super::plan::Plan;
 use super::prepared::{PrecisionProgress, PreparedSuite, RunList};
-use crate::hosts::blocking;
 use crate::jobs::JobError;
+use crate::threads::blocking;
 
 /// The minimum number of rounds. Fewer trials often underestimate their own variance.
 const MIN_ROUNDS: u32 = 10;

@@ -16,7 +16,6 @@ use telegraft_generator::driver::{Endpoint, Installed};
 use telegraft_generator::plan::Scenario;
 
 use super::{baseline, full_disk, leader};
-use crate::hosts::{blocking, lock};
 use crate::jobs::pilot::{self, Settling};
 use crate::jobs::program_files::{Build, ProgramFiles};
 use crate::jobs::run::{
@@ -24,6 +23,7 @@ use crate::jobs::run::{
 };
 use crate::jobs::{JobContext, JobError, Progress};
 use crate::launch::{Launcher, Spec};
+use crate::threads::{blocking, lock};
 
 /// The summary of a shorter run is overwritten by the next one, because a suite has hundreds of
 /// such runs.

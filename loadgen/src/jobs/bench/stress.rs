@@ -9,10 +9,10 @@ use telegraft_generator::engine::Stop;
 use tokio::runtime::Builder;
 
 use super::{Job, SuiteTotals};
-use crate::hosts::blocking;
 use crate::jobs::stress::StressError;
 use crate::jobs::stress::situations::{self, Outcome, Request};
 use crate::jobs::{JobContext, JobError, Progress, stress};
+use crate::threads::blocking;
 
 /// The clients and the rooms, which are the defaults of `telegraft stress`.
 const CLIENTS: usize = 30;

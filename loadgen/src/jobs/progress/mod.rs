@@ -16,7 +16,7 @@ use telegraft_generator::engine::collect::Tick;
 use telegraft_generator::engine::recorder::Window;
 
 use super::RunDurations;
-use crate::hosts::lock;
+use crate::threads::lock;
 
 /// How often the bars are drawn while nothing is reported.
 pub(super) const REDRAW: Duration = Duration::from_millis(250);

@@ -20,8 +20,8 @@ use telegraft_generator::engine::client::Client;
 use tokio::time::{Instant, sleep_until};
 
 use super::{Connected, Measured, Run, RunError, sum_of_kinds};
-use crate::hosts::blocking;
 use crate::jobs::RunDurations;
+use crate::threads::blocking;
 
 impl Run {
     /// Returns the number of operations that the run measures on all machines; none if it measures

@@ -28,11 +28,11 @@ use crate::check::disk_writers::DiskWatch;
 use crate::faults::FaultError;
 use crate::faults::members::MEMBER_EVENTS_CAPACITY;
 use crate::faults::planned::{FaultTiming, Injected, inject};
-use crate::hosts::blocking;
 use crate::jobs::Progress;
 use crate::launch::Launcher;
 use crate::launch::pauses::Pauses;
 use crate::scrape::{Scraped, Scraper};
+use crate::threads::blocking;
 
 /// How long the listeners may take for their last pages after an interruption.
 const LISTENER_GRACE_PERIOD: Duration = Duration::from_millis(200);

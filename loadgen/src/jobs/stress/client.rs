@@ -33,7 +33,7 @@ use super::pages;
 use super::single_attempt_limits;
 use super::successes::Acknowledgement;
 use super::world::{Room, StressWorld};
-use crate::hosts::lock;
+use crate::threads::lock;
 
 /// The random stream of the clients' choices.
 const RNG_STREAM: u64 = 0xc11e;

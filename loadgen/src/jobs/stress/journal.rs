@@ -16,7 +16,7 @@ use telegraft_generator::driver::Trouble;
 use telegraft_generator::engine::Stop;
 use telegraft_history::{Completion, Op, Writer};
 
-use crate::hosts::lock;
+use crate::threads::lock;
 
 /// The size of the write buffer, in bytes.
 const BUFFER_BYTES: usize = 256 << 10;

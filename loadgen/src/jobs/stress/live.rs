@@ -16,7 +16,7 @@ use super::leaders::Leaders;
 use super::nemesis::FaultId;
 use super::stamps::Timestamps;
 use super::successes::Successes;
-use crate::hosts::lock;
+use crate::threads::lock;
 
 /// Counters and signals for all parts of a run.
 #[derive(Debug, Default)]

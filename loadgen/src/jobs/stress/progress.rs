@@ -10,8 +10,8 @@ use telegraft_generator::engine::Stop;
 use tokio::time::{Instant, sleep};
 
 use super::live::LiveState;
-use crate::hosts::blocking;
 use crate::jobs::progress::{LINE_INTERVAL, REDRAW, bar_style, time_remaining_text};
+use crate::threads::blocking;
 
 /// How the progress is shown.
 #[derive(Clone)]

@@ -22,8 +22,8 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::config;
 use super::plan::Plan;
 use super::verdict::RunFacts;
-use crate::hosts::lock;
 use crate::jobs::run::sum_of_kinds;
+use crate::threads::lock;
 
 /// Returns the kinds of operations that clients do.
 pub(super) fn kinds(plan: &Plan) -> Vec<Kind> {

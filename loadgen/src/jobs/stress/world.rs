@@ -17,7 +17,7 @@ use telegraft_generator::engine::recorder::Recorder;
 
 use super::journal::Journal;
 use super::live::LiveState;
-use crate::hosts::lock;
+use crate::threads::lock;
 
 /// The number of users per room, excluding the author of the messages that fill disks.
 const USERS_PER_ROOM: usize = 2;

@@ -36,7 +36,8 @@ use tokio::time::{Instant, timeout_at};
 
 use super::Run;
 use crate::hosts::protocol::{Request, json};
-use crate::hosts::{HostError, HostIndex, Hosts, blocking};
+use crate::hosts::{HostError, HostIndex, Hosts};
+use crate::threads::blocking;
 
 /// How long a second's measurements may take to reach the first generator, beyond the drain time.
 /// This bounds what the collector buffers while it waits for one generator.

@@ -20,12 +20,13 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::orders::{Assignment, Order, Outcome};
+use crate::hosts::Hosts;
 use crate::hosts::protocol::json;
 use crate::hosts::survey::register_round_trips;
-use crate::hosts::{Hosts, lock};
 use crate::jobs::run::send::{CpuUse, cpu_use_in};
 use crate::jobs::run::{ClientRecord, Cluster, Connected, PlannedRun, Run, RunError, RunOptions};
 use crate::launch::pauses::Pauses;
+use crate::threads::lock;
 
 /// The limit for per-second measurements in one response. They queue up only if the RTT to the
 /// first generator exceeds a second.

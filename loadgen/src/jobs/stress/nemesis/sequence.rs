@@ -17,13 +17,13 @@ use crate::check::interface::stall::StallDetector;
 use crate::faults::kind::{Action, CutStyle, PartitionShape, ReplicaSelector};
 use crate::faults::schedule::LEAD_IN;
 use crate::faults::targets::TargetPicker;
-use crate::hosts::lock;
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::client::PROBE_LIMITS;
 use crate::jobs::stress::live::LiveState;
 use crate::jobs::stress::sequence::{Actions, FixedSequence, LONGEST_SITUATION};
 use crate::jobs::stress::single_attempt_limits;
 use crate::jobs::stress::situations::{ScriptError, ScriptResult, require};
+use crate::threads::lock;
 
 /// The time that each situation has at least, unless the run is too short for that.
 const SHORTEST_SITUATION: Duration = Duration::from_millis(1_500);
