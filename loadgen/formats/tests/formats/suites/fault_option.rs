@@ -65,8 +65,10 @@ fn a_cluster_that_is_too_small_is_refused_for_what_its_faults_do() {
         ),
         ("at=1s,action=replace,to=leader", "stops a replica"),
     ] {
-        let mut overrides = Overrides::default();
-        overrides.replicas = Some(vec![1]);
+        let mut overrides = Overrides {
+            replicas: Some(vec![1]),
+            ..Overrides::default()
+        };
         overrides.set_faults(vec![suite::parse_fault(fault).unwrap()]);
         let error = suite::load("chat", &overrides).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
