@@ -196,8 +196,9 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     };
     let mut absent: BTreeMap<u64, String> = cluster.ended().into_iter().collect();
     for id in cluster.withheld_at_start() {
-        let reason =
-            format!("replica {id} was not started, because it cannot use what is in node-{id}");
+        let reason = format!(
+            "replica {id} was not started, because node-{id} belongs to another replica or cluster, or is an older copy"
+        );
         absent.insert(*id, reason);
     }
     let mut running = cluster.replicas();

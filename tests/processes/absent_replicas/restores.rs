@@ -101,7 +101,8 @@ async fn all_members_start_after_only_the_layout_is_lost() {
     stored.replace(&[1, 2, 3], 3).await;
     stored.lose_layout();
     let stderr = stored.serves_twice(&[1, 2, 4]).await;
-    assert_says(&stderr, "node-3 belongs to cluster");
+    assert_says(&stderr, "node-3 is not used");
+    assert!(!stderr.contains('⚠'), "{stderr}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -58,6 +58,10 @@ impl LocalCluster {
         if self.members[index].is_running() {
             return Err(LocalError::AlreadyRunning(id));
         }
+        if self.withheld_at_start.contains(&id) {
+            let problem = "cannot use its directory, and must be replaced".to_owned();
+            return Err(LocalError::Replica { id, problem });
+        }
         self.spawn(index)
     }
 

@@ -169,7 +169,7 @@ fn assign_by_plan(
     let mut reservations = reserve_recorded(options, founders.collect())?;
 
     let listing = Listing::new(recorded, options.replicas);
-    let Some(plan) = restart::plan(&options.data_dir, &listing)? else {
+    let Some(plan) = restart::plan(&options.data_dir, listing)? else {
         return Ok(None);
     };
     for id in &plan.removed {
@@ -191,7 +191,8 @@ fn assign_by_plan(
     }
     if !plan.started.iter().any(|id| reservations.contains_key(id)) {
         return Err(LocalError::unavailable(
-            "no member can start, because none has its peer address",
+            "no member can start, because none has its peer address: stop the programs that use \
+                 those ports",
         ));
     }
     Ok(Some(Assigned {

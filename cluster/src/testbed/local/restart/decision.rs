@@ -18,10 +18,12 @@ pub(crate) struct Listing {
     pub(super) is_recorded: bool,
     /// The number of replicas with which the cluster began.
     pub(super) founders: NodeId,
-    /// The replicas of the last run.
+    /// The members of the last run, and the replicas that were joining it.
     pub(super) listed: BTreeSet<NodeId>,
     /// The replicas of earlier runs.
     pub(super) removed: BTreeSet<NodeId>,
+    /// Without the file: the members that have no directory, and whose peer port is in use.
+    pub(super) running_elsewhere: BTreeSet<NodeId>,
 }
 
 impl Listing {
@@ -37,6 +39,7 @@ impl Listing {
             founders,
             listed: &ids - &removed,
             removed,
+            running_elsewhere: BTreeSet::new(),
         }
     }
 
@@ -63,6 +66,8 @@ pub(crate) struct Plan {
     pub(crate) removed: BTreeSet<NodeId>,
     /// The numbers of the directories that no started replica uses.
     pub(crate) unused: BTreeSet<NodeId>,
+    /// The unused directories of removed replicas, whose messages the cluster has.
+    pub(super) superseded: BTreeSet<NodeId>,
     /// The members with another launcher, if there is no majority without them.
     pub(super) awaited: BTreeSet<NodeId>,
     pub(super) loss: Option<Loss>,
@@ -75,6 +80,8 @@ pub(super) enum Loss {
     EmptyChat,
     /// The replicas of the last run are no majority, so these replicas of an earlier run return.
     OlderData(BTreeSet<NodeId>),
+    /// These directories were recovered from the cluster, and no file says which one ran last.
+    Recovered(BTreeSet<NodeId>),
 }
 
 /// Plans the start. Returns none if it is refused.
@@ -119,7 +126,8 @@ struct Situation<'a> {
 
 impl Situation<'_> {
     /// The clusters among which the start chooses. ⚠ Listed replicas may have acknowledged writes
-    /// since any other directory was used, so the others have a say only if those have no data.
+    /// since any other directory was used, so another directory's cluster is a candidate only if no
+    /// listed replica has data.
     fn candidates(&self) -> Vec<&Cluster<'_>> {
         let mut found = self.clusters_with(|id, directory| {
             directory.has_data() && self.listing.listed.contains(&id)
@@ -154,7 +162,7 @@ impl Situation<'_> {
             self.plan_among(cluster, |id| self.listing.names(id))
                 .or_else(|| self.plan_among(cluster, |id| !self.runs_elsewhere(id)))
         } else {
-            self.plan_among(cluster, |_| true)
+            self.plan_among(cluster, |id| !self.runs_elsewhere(id))
         }?;
         let is_in_doubt = self.passes_over_stranger(cluster) || self.has_rival(cluster, &plan);
         (!is_in_doubt).then_some(plan)
@@ -162,7 +170,9 @@ impl Situation<'_> {
 
     /// Whether a member may be one that the user starts with `telegraft node`.
     fn runs_elsewhere(&self, id: NodeId) -> bool {
-        self.listing.is_recorded && !self.listing.names(id) && !self.directories.contains_key(&id)
+        let listing = self.listing;
+        let may_run = listing.is_recorded || listing.running_elsewhere.contains(&id);
+        may_run && !listing.names(id) && !self.directories.contains_key(&id)
     }
 
     /// Whether the directory with the name of replica `id` is another replica's or cluster's.
@@ -173,7 +183,12 @@ impl Situation<'_> {
 
     /// Plans the start of `cluster` with the replicas that `may_start`; none without a majority.
     fn plan_among(&self, cluster: &Cluster, may_start: impl Fn(NodeId) -> bool) -> Option<Plan> {
-        let logs = cluster.logs(&may_start);
+        // ⚠ A restore without `recover` forks the log, and terms do not order the two branches. So
+        // replicas that continue the last run define the members, however new another log looks.
+        let mut logs = cluster.logs(|id| self.listing.listed.contains(&id));
+        if !self.continue_last_run(&logs) {
+            logs = cluster.logs(&may_start);
+        }
         // Only a voter's log counts. A leader that has removed itself may be the only replica with
         // that entry, and then the others need its vote.
         let voters = logs.iter().filter(|(id, log)| log.members.is_voter(**id));
@@ -197,8 +212,27 @@ impl Situation<'_> {
         }
         plan.unused = self.directories.keys().copied().collect();
         plan.unused.retain(|id| !plan.started.contains(id));
+        let superseded = cluster.logs(|id| plan.unused.contains(&id)).into_iter();
+        plan.superseded = superseded
+            .filter(|(id, log)| {
+                let was_member = self.directories[&voter].met.contains_key(id);
+                was_member && !newest.members.contains(*id) && log.last <= newest.last
+            })
+            .map(|(id, _)| id)
+            .collect();
         plan.loss = self.loss(cluster, &plan.started);
         Some(plan)
+    }
+
+    /// Whether these `logs` of listed replicas have the members of the last run, and can elect a leader.
+    fn continue_last_run(&self, logs: &Logs) -> bool {
+        let has_all = |log: &&LogEnd| {
+            self.listing
+                .listed
+                .iter()
+                .all(|id| log.members.contains(*id))
+        };
+        self.listing.is_recorded && logs.values().any(has_all) && can_elect(logs, |_| false)
     }
 
     /// Decides about each member in the `newest` log, which is that of `voter`, and about each
@@ -285,6 +319,7 @@ impl Situation<'_> {
             for directory in self.directories.values() {
                 ids.extend(directory.met.keys().copied().chain(directory.owner()));
             }
+            ids.retain(|id| !self.runs_elsewhere(*id));
         }
         ids
     }
@@ -292,6 +327,14 @@ impl Situation<'_> {
     fn loss(&self, cluster: &Cluster, started: &BTreeSet<NodeId>) -> Option<Loss> {
         if !self.has_data() {
             return Some(Loss::EmptyChat);
+        }
+        if !self.listing.is_recorded {
+            let clusters = self.clusters.iter();
+            let recovered: BTreeSet<NodeId> = clusters
+                .filter(|other| other.is_recovered_from(cluster.id))
+                .flat_map(|other| other.directories.keys().copied())
+                .collect();
+            return (!recovered.is_empty()).then_some(Loss::Recovered(recovered));
         }
         let returned = started & &self.listing.removed;
         let listed = cluster.logs(|id| self.listing.listed.contains(&id) && started.contains(&id));

@@ -17,6 +17,7 @@ fn known(joined: &[NodeId], removed: &[NodeId]) -> Listing {
         founders: 3,
         listed: ids.filter(|id| !removed.contains(id)).collect(),
         removed: removed.iter().copied().collect(),
+        running_elsewhere: [].into(),
     }
 }
 
@@ -288,4 +289,30 @@ fn a_majority_may_lack_the_beginning_of_a_change_but_not_its_end() {
     let begun = changing(21, &[1, 2, 3], &[1, 2, 3, 4]);
     assert_eq!(started_with(begun), Some(vec![1, 2, 3, 4]));
     assert_eq!(started_with(directory(OLD, 22, &[1, 2, 3, 4])), None);
+}
+
+#[test]
+fn removed_replicas_with_longer_logs_do_not_displace_a_restored_cluster_that_has_run() {
+    let restored = directory(OLD, 10, &[1, 2, 3]);
+    let original = directory(OLD, 30, &[3, 4, 5]);
+    let directories = named([
+        (1, restored.clone()),
+        (2, restored),
+        (4, original.clone()),
+        (5, original),
+    ]);
+    let plan = decide(&known(&[], &[4, 5]), &directories).unwrap();
+    assert_eq!(plan.started, [1, 2, 3].into());
+    assert_eq!(&plan.unused - &plan.superseded, [4, 5].into());
+}
+
+#[test]
+fn without_the_file_only_a_running_member_is_awaited() {
+    let directories = named([(1, directory(OLD, 10, &[1, 2]))]);
+    let mut listing = Listing::new(None, 1);
+    assert_eq!(decide(&listing, &directories), None);
+    listing.running_elsewhere.insert(2);
+    let plan = decide(&listing, &directories).unwrap();
+    assert_eq!((plan.started, plan.awaited), ([1].into(), [2].into()));
+    assert!(!plan.removed.contains(&2));
 }

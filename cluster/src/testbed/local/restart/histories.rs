@@ -50,7 +50,12 @@ fn after(world: &World, step: Step) -> Option<World> {
     let mut world = world.clone();
     match step {
         Step::Run(change) => world.run(&plan(&world)?, change)?,
-        Step::BackUp(number) => world.backup = Some(world.directories[&number].clone()),
+        Step::BackUp(number) => {
+            world.backup = Some(Stored {
+                is_users_choice: true,
+                ..world.directories[&number].clone()
+            });
+        }
         Step::Lose(number) => world.directories.retain(|other, _| *other != number),
         Step::LoseAll => world.directories.clear(),
         Step::LoseListing => world.lose_listing(),
@@ -100,17 +105,19 @@ fn check_start(world: &World, plan: &Plan) -> Result<Stored, &'static str> {
         .iter()
         .all(|up| served.messages.is_superset(&up.messages));
     require(has_all, "it serves the messages of all its replicas")?;
+    for number in &plan.superseded {
+        let is_served = served
+            .messages
+            .is_superset(&world.directories[number].messages);
+        require(is_served, "it warns of each directory with other messages")?;
+    }
     let last_run = &world.last_run;
-    // Nothing shows the loss if the user has replaced a directory of the last run, or if the only
-    // record of that run is gone.
-    let is_users_choice = !world.listing.is_recorded
-        || started.iter().any(|stored| {
-            let left = last_run.directories.get(&stored.replica);
-            !world.listing.removed.contains(&stored.replica) && left != Some(stored)
-        });
+    let is_users_choice = started.iter().any(|stored| stored.is_users_choice);
+    let has_last_run = |stored: &Stored| stored.messages.is_superset(&last_run.messages);
+    let has_trace = world.listing.is_recorded || world.directories.values().any(has_last_run);
     let is_complete = served.messages.is_superset(&last_run.messages);
     require(
-        is_complete || is_users_choice || plan.loss.is_some(),
+        is_complete || is_users_choice || !has_trace || plan.loss.is_some(),
         "it warns of missing messages",
     )?;
 
@@ -129,7 +136,11 @@ fn check_start(world: &World, plan: &Plan) -> Result<Stored, &'static str> {
 fn must_continue(world: &World) -> bool {
     let last_run = &world.last_run;
     let mut intact = last_run.directories.clone();
-    intact.retain(|id, stored| world.directories.get(id) == Some(stored));
+    intact.retain(|id, stored| {
+        world.directories.get(id).is_some_and(|now| {
+            (now.replica, now.cluster, now.last) == (*id, stored.cluster, stored.last)
+        })
+    });
     let Some(ours) = intact.values().next() else {
         return false;
     };
@@ -216,7 +227,8 @@ fn check(world: &World) -> Result<Outcome, &'static str> {
     }
     let served = check_start(world, &plan)?;
     if must_continue(world) {
-        let is_whole = served.messages == world.last_run.messages && plan.loss.is_none();
+        let is_calm = matches!(plan.loss, None | Some(Loss::Recovered(_)));
+        let is_whole = served.messages == world.last_run.messages && is_calm;
         return require(is_whole, "an intact majority is served").map(|()| Outcome::Continued);
     }
     Ok(match plan.loss {

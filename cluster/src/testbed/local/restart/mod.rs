@@ -21,42 +21,70 @@ mod model;
 mod remedy;
 mod wording;
 
+use std::collections::BTreeSet;
+use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 
 pub(super) use decision::{Listing, Plan};
 pub(super) use wording::RESTORE_ADVICE;
 
 use decision::Loss;
+use directory::Directories;
 
+use super::ports::LOOPBACK;
 use super::{LocalError, layout};
 use crate::node::Survivor;
+use crate::raft::NodeId;
 
 /// Reads the replicas' directories in `data_dir`, plans the start, and prints its warnings. Returns
 /// none if no cluster has ever run there. Writes nothing.
 ///
 /// # Errors
 /// The start is refused, or `data_dir` cannot be listed.
-pub(super) fn plan(data_dir: &Path, listing: &Listing) -> Result<Option<Plan>, LocalError> {
+pub(super) fn plan(data_dir: &Path, mut listing: Listing) -> Result<Option<Plan>, LocalError> {
     let directories = directory::read_all(data_dir)?;
     if directories.is_empty() && !listing.is_recorded {
         warn_of_stray_logs(data_dir);
         return Ok(None);
     }
-    let Some(plan) = decision::decide(listing, &directories) else {
+    if !listing.is_recorded {
+        listing.running_elsewhere = running_elsewhere(&directories);
+    }
+    let Some(plan) = decision::decide(&listing, &directories) else {
         // This also reads the checkpoints, which would slow down a start that succeeds.
         let mut recoverable: Vec<_> = directories.keys().copied().collect();
         recoverable.retain(|id| Survivor::open(&layout::replica_dir(data_dir, *id)).is_ok());
-        let remedies = remedy::find_all(listing, &directories, &recoverable);
+        let remedies = remedy::find_all(&listing, &directories, &recoverable);
         let refusal = wording::refusal(data_dir, &directories, &remedies);
         return Err(LocalError::NotServing(refusal));
     };
     for warning in wording::warnings(data_dir, &directories, &plan) {
         crate::say!("⚠ {warning}");
     }
+    for id in &plan.superseded {
+        crate::say!("{}", wording::superseded(data_dir, *id));
+    }
     if plan.loss == Some(Loss::EmptyChat) {
         warn_of_stray_logs(data_dir);
     }
     Ok(Some(plan))
+}
+
+/// The members without a directory whose peer address is in use on this machine.
+fn running_elsewhere(directories: &Directories) -> BTreeSet<NodeId> {
+    let logs = directories
+        .values()
+        .filter_map(|found| found.log.as_ref().ok());
+    let members = logs.flat_map(|log| log.members.all());
+    members
+        .filter(|(id, address)| !directories.contains_key(id) && is_in_use(address))
+        .map(|(id, _)| id)
+        .collect()
+}
+
+fn is_in_use(address: &str) -> bool {
+    let address = address.parse::<SocketAddr>();
+    address.is_ok_and(|address| address.ip() == LOOPBACK && TcpListener::bind(address).is_err())
 }
 
 fn warn_of_stray_logs(data_dir: &Path) {

@@ -26,10 +26,12 @@ pub(super) struct Stored {
     /// The time of the log's last entry. It orders logs as their terms and indexes do.
     pub(super) last: u64,
     /// Each run and each recovery has a term of its own.
-    term: u64,
-    cluster_id: String,
-    directory_id: u64,
-    met: BTreeMap<NodeId, u64>,
+    pub(super) term: u64,
+    /// Whether the user has restored or recovered the directory since it last ran.
+    pub(super) is_users_choice: bool,
+    pub(super) cluster_id: String,
+    pub(super) directory_id: u64,
+    pub(super) met: BTreeMap<NodeId, u64>,
 }
 
 /// What the last run has left behind.
@@ -73,6 +75,7 @@ impl World {
                 founders,
                 listed: (1..=founders).collect(),
                 removed: Ids::new(),
+                running_elsewhere: Ids::new(),
             },
             backup: None,
             last_run: LastRun::default(),
@@ -98,6 +101,7 @@ impl World {
             voters: (1..=self.listing.founders).collect(),
             last: 0,
             term: 0,
+            is_users_choice: false,
             // The id is a hash of the founders' addresses, so each bootstrap gives the same one.
             cluster_id: "founders".to_owned(),
             directory_id: self.tick(),
@@ -129,6 +133,7 @@ impl World {
         stored.voters = [stored.replica].into();
         stored.last += 1;
         stored.term += 1;
+        stored.is_users_choice = true;
         Some(())
     }
 
@@ -184,6 +189,7 @@ impl World {
         self.prepare(plan);
         let mut leader = self.elect(plan)?;
         leader.term = self.tick();
+        leader.is_users_choice = false;
         let mut running: Ids = self.started(plan).iter().map(|up| up.replica).collect();
         running.retain(|id| leader.voters.contains(id));
         self.replicate(&mut leader, &running);

@@ -30,8 +30,12 @@ pub(super) fn warnings(data_dir: &Path, directories: &Directories, plan: &Plan) 
              of a recovered cluster that ran without them.",
             list(returned)
         )),
-        None => {}
-    }
+        Some(Loss::Recovered(numbers)) => warnings.push(format!(
+"The messages of a recovered cluster are missing. It is in {}, but the replicas from \
+             before the recovery start, because cluster.json is lost and they may have run last.",
+list(numbers.iter().map(|number| format!("node-{number}")))
+)),
+None => {} }
     if !plan.awaited.is_empty() {
         warnings.push(format!(
             "The cluster has no majority without these members, which have no directory here: {}. \
@@ -40,11 +44,12 @@ pub(super) fn warnings(data_dir: &Path, directories: &Directories, plan: &Plan) 
             list(&plan.awaited)
         ));
     }
-    if !plan.unused.is_empty() {
+    let unused = &plan.unused - &plan.superseded;
+    if !unused.is_empty() {
         let mut warning = "The cluster does not use these directories, so it does not serve \
                            messages that only they hold:"
             .to_owned();
-        for number in &plan.unused {
+        for number in &unused {
             warning += &describe(data_dir, *number, &directories[number]);
         }
         warning += "\nIf you do not need them, move them out of the data directory. To serve one of \
@@ -53,6 +58,14 @@ pub(super) fn warnings(data_dir: &Path, directories: &Directories, plan: &Plan) 
         warnings.push(warning);
     }
     warnings
+}
+
+pub(super) fn superseded(data_dir: &Path, id: NodeId) -> String {
+    let path = replica_dir(data_dir, id);
+    format!(
+        "Replica {id} was removed, so {} is not used.",
+        path.display()
+    )
 }
 
 pub(super) fn stray_log(path: &Path) -> String {
