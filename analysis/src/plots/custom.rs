@@ -41,8 +41,10 @@ pub(crate) struct Custom {
     pub(crate) height: Option<f64>,
     /// Whether the panels may be flatter than usual, to keep that height.
     pub(crate) allows_flat_panels: bool,
-    /// Whether long labels are shortened or cut instead of wrapped, to keep that height.
+    /// Whether long labels are cut instead of wrapped, to keep that height.
     pub(crate) cuts_labels: bool,
+    /// The most rows for the labels of events, if that height needs a limit.
+    pub(crate) event_rows: Option<usize>,
     /// The width and the height of the SVG, with their unit.
     pub(crate) svg_size: Option<[String; 2]>,
     /// Whether x and y are logarithmic. By default, the values decide.

@@ -178,6 +178,7 @@ fn marks() -> Vec<Mark> {
         at_s,
         label: label.to_owned(),
         short_label: None,
+        is_planned: true,
         kind,
     };
     vec![
@@ -257,6 +258,7 @@ fn outage_input() -> TimelinePlot {
         at_s: 4.0,
         label: "kill 1".to_owned(),
         short_label: None,
+        is_planned: true,
         kind: MarkKind::Fault,
     }];
     input
@@ -447,6 +449,7 @@ pub(super) fn extremes() -> Vec<Plot> {
             at_s: f64::from(second),
             label: format!("leader {second}"),
             short_label: None,
+            is_planned: true,
             kind: MarkKind::Leader,
         })
         .collect();

@@ -53,6 +53,7 @@ pub(crate) use footnote::marked_label;
 pub(crate) use legend::MAX_SERIES;
 pub(crate) use png::PNG_SCALE;
 pub(crate) use style::Colour;
+pub(crate) use time::MAX_EVENT_ROWS;
 
 use crate::number::all_digits;
 
@@ -141,6 +142,8 @@ pub(crate) struct Mark {
     pub(crate) label: String,
     /// Replaces the label in a plot that has no room for all labels.
     pub(crate) short_label: Option<String>,
+    /// Whether the suite chose its time, unlike that of a new leader or a checkpoint.
+    pub(crate) is_planned: bool,
     pub(crate) kind: MarkKind,
 }
 

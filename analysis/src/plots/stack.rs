@@ -32,7 +32,7 @@ impl<'a> Stack<'a> {
     ) -> Self {
         let x = Scale::seconds(end_s, 6);
         let time_to_x = |at_s: f64| sides.left + x.fraction_at(at_s) * (sides.right - sides.left);
-        let marks = Marks::new(marks, time_to_x, x.high(), WIDTH, false);
+        let marks = Marks::new(marks, time_to_x, x.high(), WIDTH, None);
         let labels_top = legend.height + Y_NAME_HEIGHT + 4.0;
         let frame = |top: f64, height: f64| Frame {
             top,

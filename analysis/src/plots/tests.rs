@@ -406,6 +406,7 @@ fn no_line_of_a_timeline_moves_before_the_fault() {
                 at_s,
                 label: String::new(),
                 short_label: None,
+                is_planned: true,
                 kind: MarkKind::Fault,
             }],
             ..TimelinePlot::default()
@@ -562,6 +563,7 @@ fn marks() -> impl Strategy<Value = Vec<Mark>> {
         at_s,
         label,
         short_label: None,
+        is_planned: true,
         kind,
     });
     vec(mark, 0..80)

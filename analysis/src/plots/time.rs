@@ -1,5 +1,7 @@
 //! Shared parts of plots over time: buckets for long runs, and marks for events.
 
+use std::ops::Range;
+
 use super::canvas::{Canvas, line};
 use super::drawing::Anchor;
 use super::panel::{Panel, Segments, segments};
@@ -15,7 +17,9 @@ const MAX_POINTS: f64 = 280.0;
 const MAX_MARKS: usize = 60;
 
 const ROW_HEIGHT: f64 = LINE_HEIGHT;
-const MAX_ROWS: usize = 4;
+
+/// The most rows that the labels of events usually take.
+pub(crate) const MAX_EVENT_ROWS: usize = 4;
 
 /// Short labels may take more rows, because an event without a label tells readers nothing.
 const MAX_ROWS_OF_SHORT_LABELS: usize = 6;
@@ -148,13 +152,13 @@ pub(super) struct Marks<'a> {
     left_out: Vec<&'a Mark>,
 }
 
-/// Puts a label beside its mark at `x`, into the first rows that are free there. `row_ends` has the
-/// right end of each row's last label.
+/// Puts a label beside its mark at `x`, into the first rows that are free there. `rows` has the
+/// horizontal ranges that are taken in each row.
 fn place_label(
     lines: Vec<String>,
     x: f64,
     plot_width: f64,
-    row_ends: &mut [f64],
+    rows: &mut [Vec<Range<f64>>],
 ) -> Option<PlacedLabel> {
     // The label is to the right of the symbol, or else to its left.
     let label_width = lines.iter().map(|line| width(line)).fold(0.0, f64::max) + 12.0;
@@ -164,10 +168,15 @@ fn place_label(
         x + 10.0
     };
     let row_count = lines.len().max(1);
-    let row = row_ends
+    let range = left.min(x - 8.0)..(left + label_width).max(x + 8.0);
+    let is_apart =
+        |taken: &Range<f64>| range.start >= taken.end + 6.0 || range.end + 6.0 <= taken.start;
+    let row = rows
         .windows(row_count)
-        .position(|ends| ends.iter().all(|end| left.min(x - 8.0) >= *end + 6.0))?;
-    row_ends[row..row + row_count].fill((left + label_width).max(x + 8.0));
+        .position(|rows| rows.iter().flatten().all(is_apart))?;
+    for taken in &mut rows[row..row + row_count] {
+        taken.push(range.clone());
+    }
     Some(PlacedLabel {
         row: float(row),
         left,
@@ -191,55 +200,60 @@ impl LabelRows {
         max_rows: usize,
         may_wrap: bool,
     ) -> Self {
-        let mut row_ends = vec![f64::NEG_INFINITY; max_rows];
+        let mut rows = vec![Vec::new(); max_rows];
         let mut labels = Vec::new();
         for (x, text) in texts {
             let room = x.max(plot_width - x) - 14.0;
-            let mut place = |lines| place_label(lines, x, plot_width, &mut row_ends);
+            let mut place = |lines| place_label(lines, x, plot_width, &mut rows);
             let wrapped = may_wrap.then(|| wrap(text, room, FontStyle::Normal));
             let placed = wrapped.and_then(&mut place);
             labels.push(placed.or_else(|| place(vec![fit(text, room)])));
         }
         LabelRows {
             labels,
-            row_count: row_ends.iter().filter(|end| end.is_finite()).count(),
+            row_count: rows.iter().filter(|taken| !taken.is_empty()).count(),
         }
     }
 
-    fn missing_count(&self) -> usize {
-        self.labels.iter().filter(|label| label.is_none()).count()
+    fn lacks_label(&self) -> bool {
+        self.labels.iter().any(Option::is_none)
     }
 }
 
 impl<'a> Marks<'a> {
     /// Places the labels of all marks within the plotted time. All marks get their short labels if
-    /// the long ones do not all fit, or if the plot `lacks_height`.
+    /// the long ones do not all fit, or if the plot's height sets a `row_limit`. If those do not all
+    /// fit either, the planned faults get theirs first.
     pub(super) fn new(
         marks: &'a [Mark],
         time_to_x: impl Fn(f64) -> f64,
         end_s: f64,
         plot_width: f64,
-        lacks_height: bool,
+        row_limit: Option<usize>,
     ) -> Self {
         let is_in_range = |mark: &&Mark| mark.at_s >= 0.0 && mark.at_s <= end_s;
         let mut shown: Vec<&Mark> = marks.iter().filter(is_in_range).collect();
         shown.sort_by(|one, other| one.at_s.total_cmp(&other.at_s));
         let left_out = shown.split_off(shown.len().min(MAX_MARKS));
-        let place = |text: fn(&Mark) -> &str, max_rows| {
-            let texts = shown.iter().map(|mark| (time_to_x(mark.at_s), text(mark)));
-            LabelRows::new(texts, plot_width, max_rows, !lacks_height)
+        let place = |marks: &[&Mark], text: fn(&Mark) -> &str, max_rows| {
+            let texts = marks.iter().map(|mark| (time_to_x(mark.at_s), text(mark)));
+            LabelRows::new(texts, plot_width, max_rows, row_limit.is_none())
         };
-        let long = place(Mark::long_text, MAX_ROWS);
-        let rows = if lacks_height {
-            place(Mark::short_text, MAX_ROWS)
-        } else if long.missing_count() > 0 {
-            place(Mark::short_text, MAX_ROWS_OF_SHORT_LABELS)
-        } else {
-            long
-        };
+        let mut rows = place(&shown, Mark::long_text, MAX_EVENT_ROWS);
+        let max_rows = row_limit.unwrap_or(MAX_ROWS_OF_SHORT_LABELS);
+        if row_limit.is_some() || rows.lacks_label() {
+            rows = place(&shown, Mark::short_text, max_rows);
+        }
+        if rows.lacks_label() {
+            shown.sort_by_key(|mark| !mark.is_planned);
+            rows = place(&shown, Mark::short_text, max_rows);
+        }
+        let mut labelled: Vec<_> = shown.into_iter().zip(rows.labels).collect();
+        labelled.sort_by(|(one, _), (other, _)| one.at_s.total_cmp(&other.at_s));
+        let (shown, labels) = labelled.into_iter().unzip();
         Marks {
             marks: shown,
-            labels: rows.labels,
+            labels,
             height: if rows.row_count > 0 {
                 float(rows.row_count) * ROW_HEIGHT + 4.0
             } else {

@@ -268,7 +268,7 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
         time_to_x,
         x.high(),
         header.width,
-        custom.cuts_labels,
+        custom.event_rows,
     );
     let labels_top = header.height() + Y_NAME_HEIGHT + 4.0;
     let panel_count = scales.len();

@@ -13,6 +13,12 @@ use super::wording::context::Context;
 use crate::input::data::Data;
 use crate::lists::text_if;
 
+/// How a LaTeX table begins a character for which pdfLaTeX may lack a glyph.
+const CODE_POINT_START: &str = "{[}U+";
+
+const CODE_POINT_WARNING: &str = "⚠ The table has characters that pdfLaTeX may lack, such as Greek or Cyrillic letters. \
+    They are written as code points: search the file for U+, and replace them.";
+
 impl Query {
     /// Lists the settings with their values, and the metrics.
     pub fn list(&self) -> Result<Output, QueryError> {
@@ -50,9 +56,13 @@ impl Query {
             split_by(&settings),
             is_for_programs,
             |selection| {
-                let (table, messages) = table::build_with_messages(selection, layout)?;
+                let (table, mut messages) = table::build_with_messages(selection, layout)?;
+                let text = render(&table, layout, max_width);
+                if layout.format == TableFormat::Latex && text.contains(CODE_POINT_START) {
+                    messages.push(CODE_POINT_WARNING.to_owned());
+                }
                 Ok(Output {
-                    bytes: render(&table, layout, max_width).into_bytes(),
+                    bytes: text.into_bytes(),
                     messages,
                 })
             },

@@ -319,7 +319,7 @@ fn a_sweep_of_a_slow_disk_says_once_which_replica_is_slow() {
     });
     let table = table(&experiment.query(), "slow-sync-time");
     assert!(
-        set_up(&table).ends_with("; slow replica 2 is a follower."),
+        set_up(&table).ends_with("; slow replica 2 is a follower where applicable."),
         "{table}"
     );
 }

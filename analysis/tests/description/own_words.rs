@@ -127,6 +127,8 @@ fn a_wrong_name_is_refused_with_the_right_ones() {
         let clash = error(&experiment.query(), renames);
         assert!(clash.contains("two values of clients"), "{clash}");
     }
+    let headings = error(&experiment.query(), &["p50=clients"]);
+    assert!(headings.contains("two headings"), "{headings}");
     let twice = error(&experiment.query(), &["8=few", "8 clients=some"]);
     assert!(twice.contains("already calls that \"few\""), "{twice}");
 }
@@ -147,6 +149,28 @@ fn a_value_of_two_settings_needs_the_name_of_one() {
         table.contains("| on | k=2 |") && table.contains("| no | yes |"),
         "{table}"
     );
+}
+
+#[test]
+fn a_users_column_is_renamed_by_its_own_name() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("runs.csv");
+    fs::write(&file, "nodes,tps\n3,100\n5,80\n").unwrap();
+    let table = text(&query(&file), &layout("tps", &["tps=D", "nodes=K"]));
+    assert!(table.contains("| K | D"), "{table}");
+}
+
+#[test]
+fn latex_warns_of_a_letter_that_it_cannot_set() {
+    let experiment = Experiment::by_clients(&[]);
+    for (name, is_warned) in [("8=λ", true), ("8=Zoë", false)] {
+        let latex = TableLayout {
+            format: TableFormat::Latex,
+            ..layout("p50", &[name])
+        };
+        let messages = experiment.query().table(&latex).unwrap().messages.concat();
+        assert_eq!(messages.contains("code points"), is_warned, "{messages}");
+    }
 }
 
 #[test]

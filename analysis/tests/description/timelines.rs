@@ -4,6 +4,7 @@ use std::fs;
 
 use telegraft_analysis::report::query::PlotLayout;
 use telegraft_formats::results::RunRow;
+use telegraft_test_support::set_cells;
 use tempfile::TempDir;
 
 use crate::fixtures::sweep;
@@ -84,6 +85,23 @@ fn the_command_names_each_event_without_a_label() {
     let (drawn, printed) = count_labels(&run_with(&pauses(40)), None);
     assert!(drawn > 0 && printed > 0);
     assert_eq!(drawn + printed, 80);
+}
+
+#[test]
+fn a_flat_plot_keeps_its_mark_and_labels_a_planned_fault_before_the_reactions() {
+    let mut events: Vec<String> = (1..=6).map(|id| format!("5.0,ready,{id},")).collect();
+    events.push("5.1,pause,2,follower".to_owned());
+    let dir = run_with(&events);
+    set_cells(
+        &dir.path().join("runs.csv"),
+        "machine_stolen",
+        "0.4",
+        |line, _| line > 1,
+    );
+    let drawn = texts(&query(dir.path()), &over_time(Some("8.5x4cm")));
+    for text in ["pause 2", "† may be distorted"] {
+        assert!(drawn.iter().any(|found| found == text), "{drawn:?}");
+    }
 }
 
 #[test]

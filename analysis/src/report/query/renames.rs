@@ -199,12 +199,14 @@ fn candidates<'a>(
     }
     for metric in &arranged.metrics {
         let target = Target::Metric(metric.key.clone());
-        all.push(Candidate::heading(
-            target,
-            &metric.header,
-            metric.unit,
-            &metric.name,
-        ));
+        let mut candidate = Candidate::heading(target, &metric.header, metric.unit, &metric.name);
+        let is_its_name = |name: &&String| {
+            let found = selection.dataset.metric(name);
+            found.is_some_and(|found| found.key == metric.key)
+        };
+        let as_typed = layout.metrics.iter().filter(is_its_name);
+        candidate.other_names.extend(as_typed.cloned());
+        all.push(candidate);
     }
     for column in columns.iter().filter(|column| !column.is_setting) {
         let is_known = |one: &Candidate<'_>| one.value.is_none() && one.shown == column.header;
@@ -292,21 +294,27 @@ impl Renames {
         Ok(renames)
     }
 
-    /// Refuses names under which readers could not tell two values of a setting apart.
+    /// Refuses names under which readers could not tell two headings, or two values of a setting,
+    /// apart.
     fn check_distinct(&self, candidates: &[Candidate<'_>]) -> Result<(), QueryError> {
-        let values = candidates.iter().filter_map(|one| {
-            let (dimension, _) = one.value?;
-            let name = self
-                .find(&one.target)
-                .map_or(&one.shown, |renamed| &renamed.new);
-            Some((&dimension.name, name, one))
-        });
-        for same_name in grouped_by(values, |&(dimension, name, _)| (dimension, name)) {
-            if let [(dimension, name, one), (_, _, other), ..] = same_name[..] {
+        let name = |one: &Candidate<'_>| match self.find(&one.target) {
+            Some(renamed) => renamed.new.clone(),
+            None => one.shown.clone(),
+        };
+        let kind = |one: &Candidate<'_>| match one.value {
+            Some((dimension, _)) => format!("values of {}", dimension.name),
+            None => "headings".to_owned(),
+        };
+        for same_name in grouped_by(candidates, |one| (kind(one), name(one))) {
+            if let [one, other, ..] = same_name[..]
+                && same_name.iter().any(|any| self.find(&any.target).is_some())
+            {
                 return Err(QueryError::Conflict(format!(
-                    "--rename gives two values of {dimension} the name {name:?}: {:?} and {:?}. \
-                     Different configurations need different names",
-                    one.shown, other.shown
+                    "--rename gives two {} the name {:?}: {:?} and {:?}. Give each its own name",
+                    kind(one),
+                    name(one),
+                    one.shown,
+                    other.shown
                 )));
             }
         }

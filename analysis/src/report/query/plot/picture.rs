@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::{PlotFormat, PlotLayout, Size};
 use crate::input::op::Op;
 use crate::lists::{join_non_empty, present, text_if};
-use crate::plots::{Custom, Heading, PNG_SCALE, Plot, marked_label};
+use crate::plots::{Custom, Heading, MAX_EVENT_ROWS, PNG_SCALE, Plot, marked_label};
 use crate::report::document::{CpuLimitNote, Text, doubts};
 use crate::report::query::dataset::{Annotations, SetUp};
 use crate::report::query::selection::Selection;
@@ -126,6 +126,7 @@ impl<'a> Picture<'a> {
             height: layout.size.map(|size| size.height),
             allows_flat_panels: false,
             cuts_labels: false,
+            event_rows: None,
             svg_size: layout.size.map(Size::in_svg),
             log: layout.log,
             is_standalone: true,
@@ -265,11 +266,11 @@ impl<'a> Picture<'a> {
         }
         if self.excess_percent(&plot).is_some() {
             self.custom.cuts_labels = true;
-            plot = draw(&self.custom);
+            plot = self.draw_with_fewer_event_rows(&draw);
         }
         if self.excess_percent(&plot).is_some() {
             self.custom.notes.clear();
-            plot = draw(&self.custom);
+            plot = self.draw_with_fewer_event_rows(&draw);
         }
         if let Some(percent) = self.excess_percent(&plot) {
             return Err(QueryError::Conflict(format!(
@@ -288,6 +289,19 @@ impl<'a> Picture<'a> {
             ));
         }
         Ok(plot)
+    }
+
+    /// Gives the labels of events as many rows as `--size` allows, but at least one.
+    fn draw_with_fewer_event_rows(&mut self, draw: impl Fn(&Custom) -> Plot) -> Plot {
+        let mut rows = MAX_EVENT_ROWS;
+        loop {
+            self.custom.event_rows = Some(rows);
+            let plot = draw(&self.custom);
+            if rows == 1 || self.excess_percent(&plot).is_none() {
+                return plot;
+            }
+            rows -= 1;
+        }
     }
 
     fn lacks_room_for_notes(&self, plot: &Plot) -> bool {

@@ -91,11 +91,21 @@ fn event_label(event: &EventRow) -> String {
 fn short_event_label(event: &EventRow) -> String {
     let replica = event.replica;
     match event.event.known() {
+        Some(EventKind::Leader) => format!("{replica} leads"),
         Some(EventKind::Vote) => format!("voter {replica}"),
         Some(EventKind::Mend) => format!("heal {replica}"),
         Some(EventKind::Replace) => format!("replace by {replica}"),
         _ => format!("{} {replica}", event.event),
     }
+}
+
+/// Whether the suite chose the time of an event. The cluster's reactions differ in each run.
+pub(super) fn is_injected(event: &EventRow) -> bool {
+    event.event.is_fault()
+        && !matches!(
+            event.event.known(),
+            Some(EventKind::Ready | EventKind::Vote)
+        )
 }
 
 /// Returns the faults and leader changes of a run.
@@ -118,6 +128,7 @@ pub(crate) fn marks(run: &Run) -> Vec<Mark> {
             at_s: event.at_s,
             label,
             short_label,
+            is_planned: is_injected(event),
             kind: if event.event == EventKind::Leader {
                 MarkKind::Leader
             } else {

@@ -176,7 +176,10 @@ fn marks(runs: &[&Run], names: &[String]) -> Vec<Mark> {
     }
     let mut faults = Vec::new();
     for (nth, run) in runs.iter().enumerate() {
-        let injected = run.events.iter().filter(|event| is_injected(event));
+        let injected = run
+            .events
+            .iter()
+            .filter(|event| seconds::is_injected(event));
         faults.extend(injected.map(|event| LineFault { line: nth, event }));
     }
     let mut marks = Vec::new();
@@ -207,19 +210,11 @@ fn marks(runs: &[&Run], names: &[String]) -> Vec<Mark> {
             at_s: event.at_s,
             label,
             short_label: None,
+            is_planned: true,
             kind: MarkKind::Fault,
         });
     }
     marks
-}
-
-/// Whether the suite chose the time of an event. The cluster's reactions differ in each run.
-fn is_injected(event: &EventRow) -> bool {
-    event.event.is_fault()
-        && !matches!(
-            event.event.known(),
-            Some(EventKind::Ready | EventKind::Vote)
-        )
 }
 
 fn target(event: &EventRow) -> Option<FaultTarget> {

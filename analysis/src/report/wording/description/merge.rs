@@ -118,7 +118,10 @@ impl Merger<'_> {
             return "";
         };
         let mut statements = self.statements.iter().flatten();
-        let is_lacking = |group: &&Group<'_>| setting.of(group.config()).is_none();
+        let is_lacking = |group: &&Group<'_>| match setting {
+            Setting::SlowReplica => !sites::has_slow_disk(group.config()),
+            _ => setting.of(group.config()).is_none(),
+        };
         if statements.any(|other| other.is_shown && other.phrase != general.phrase) {
             " unless stated otherwise"
         } else if !setting.is_load()
