@@ -420,11 +420,24 @@ fn equal_faults_are_counted_for_readers_and_keep_their_stored_names() {
         rows[2]["fault"],
         "pause follower at 50ms for 23ms + pause follower at 50ms for 23ms"
     );
+    let csv = TableLayout {
+        format: TableFormat::Csv,
+        ..TableLayout::default()
+    };
+    let notes = experiment.query().table(&csv).unwrap().messages.concat();
+    assert!(
+        notes.contains(&format!("“{stored}”: the fault “{SHOWN}”")),
+        "{notes}"
+    );
     for name in [stored, SHOWN] {
         let selection = Query {
             filters: vec![format!("fault={name}").parse().unwrap()],
             ..experiment.query()
         };
+        assert_eq!(
+            crate::query::table(&selection, "replicas", "", "p50").len(),
+            2
+        );
         assert_eq!(
             set_up(&table(&selection, "replicas"))
                 .matches(SHOWN)

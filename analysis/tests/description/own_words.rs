@@ -134,6 +134,16 @@ fn a_wrong_name_is_refused_with_the_right_ones() {
 }
 
 #[test]
+fn a_workload_with_the_name_of_a_metric_is_not_taken_for_it() {
+    let selection = filtered(&committed("exam"), "workload=failover");
+    let refusal = selection
+        .table(&layout("failover", &["failover=crash"]))
+        .unwrap_err();
+    let advice = "'workload:failover' or 'heading:failover'";
+    assert!(refusal.to_string().contains(advice), "{refusal}");
+}
+
+#[test]
 fn a_value_of_two_settings_needs_the_name_of_one() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("runs.csv");

@@ -114,8 +114,8 @@ fn a_replacement_names_the_new_replica_as_the_new_one() {
     ];
     let dir = run_with(&events.map(String::from));
     for (size, label) in [
-        (None, "replace follower by replica 5"),
-        (Some("8.5x4cm"), "replace by 5"),
+        (None, "replace follower with replica 5"),
+        (Some("8.5x4cm"), "replace with 5"),
     ] {
         let drawn = texts(&query(dir.path()), &over_time(size));
         assert!(drawn.iter().any(|text| text == label), "{drawn:?}");

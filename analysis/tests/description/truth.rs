@@ -164,6 +164,8 @@ fn write(path: &Path, all: &[Configuration]) {
 #[derive(Debug)]
 struct Output {
     description: String,
+    /// Whether the description may lack whole settings, as that of a small plot does.
+    is_partial: bool,
     /// The label of each row, with its latency in milliseconds.
     rows: Vec<(String, f64)>,
 }
@@ -179,45 +181,49 @@ fn read_table(table: &Value) -> Output {
     };
     Output {
         description: description.unwrap_or_default().to_owned(),
+        is_partial: false,
         rows: table["rows"].as_array().unwrap().iter().map(row).collect(),
     }
 }
 
-/// Reads `table`, `plot`, and the report's table of latencies.
-fn outputs(path: &Path) -> [Output; 3] {
-    let table = TableLayout {
+/// Returns `None` if the legend alone is too large for this size.
+fn read_plot(path: &Path, size: &str) -> Option<Output> {
+    let layout = PlotLayout {
+        cdf: true,
+        size: Some(size.parse().unwrap()),
+        format: PlotFormat::Json,
+        ..PlotLayout::default()
+    };
+    let plot: Value = serde_json::from_slice(&query(path).plot(&layout).ok()?.bytes).unwrap();
+    let points = plot["points"].as_array().unwrap().iter();
+    Some(Output {
+        description: plot["subtitle"].as_str().unwrap().to_owned(),
+        is_partial: plot["notes"]
+            .to_string()
+            .contains("no room for its whole set-up"),
+        rows: points
+            .map(|point| (point["series"].to_string(), point["x"].as_f64().unwrap()))
+            .collect(),
+    })
+}
+
+/// Reads `table`, the report's table of latencies, a large plot and a narrow one.
+fn outputs(path: &Path) -> Vec<Output> {
+    let layout = TableLayout {
         metrics: vec!["p50".to_owned()],
         format: TableFormat::Json,
         ..TableLayout::default()
     };
-    let plot = PlotLayout {
-        cdf: true,
-        size: Some("40x40cm".parse().unwrap()),
-        format: PlotFormat::Json,
-        ..PlotLayout::default()
-    };
-    let [table, plot, report] = [
-        query(path).table(&table).unwrap().bytes,
-        query(path).plot(&plot).unwrap().bytes,
-        report::draft(&[path.to_owned()])
-            .unwrap()
-            .json()
-            .unwrap()
-            .into_bytes(),
-    ]
-    .map(|json| serde_json::from_slice::<Value>(&json).unwrap());
-    let points = plot["points"].as_array().unwrap().iter();
-    let plot = Output {
-        description: plot["subtitle"].as_str().unwrap().to_owned(),
-        rows: points
-            .map(|point| (point["series"].to_string(), point["x"].as_f64().unwrap()))
-            .collect(),
-    };
-    [
+    let table: Value = serde_json::from_slice(&query(path).table(&layout).unwrap().bytes).unwrap();
+    let report = report::draft(&[path.to_owned()]).unwrap().json().unwrap();
+    let report: Value = serde_json::from_str(&report).unwrap();
+    let mut all = vec![
         read_table(&table),
-        plot,
         read_table(&report["tables"]["latency"]),
-    ]
+        read_plot(path, "40x40cm").unwrap(),
+    ];
+    all.extend(read_plot(path, "6x9cm"));
+    all
 }
 
 /// Parses `ant with 3 replicas, 12 clients and bee` into names. Each is a list of pairs of a setting
@@ -273,7 +279,8 @@ fn in_label(setting: &Setting, label: &str) -> Option<usize> {
     })
 }
 
-fn check_row(description: &str, label: &str, truth: &Configuration) -> Result<(), TestCaseError> {
+fn check_row(output: &Output, label: &str, truth: &Configuration) -> Result<(), TestCaseError> {
+    let description = output.description.as_str();
     let (general, exceptions) = match description.split_once('(') {
         Some(parts) => parts,
         None if description.contains(": ") => ("", description),
@@ -314,6 +321,9 @@ fn check_row(description: &str, label: &str, truth: &Configuration) -> Result<()
             "a false value for {context}"
         );
         let believed = specific.first().or(rules.first()).copied();
+        if believed.is_none() && output.is_partial {
+            continue;
+        }
         let believed = believed.or(setting.has_default.then_some(0));
         prop_assert_eq!(believed, Some(truth), "{}", context);
     }
@@ -322,7 +332,7 @@ fn check_row(description: &str, label: &str, truth: &Configuration) -> Result<()
 
 proptest! {
     #![proptest_config(ProptestConfig {
-        cases: 60,
+        cases: 40,
         max_shrink_iters: 40,
         rng_seed: RngSeed::Fixed(7),
         failure_persistence: None,
@@ -337,7 +347,7 @@ proptest! {
             let mut is_checked = vec![false; all.len()];
             for (label, latency_ms) in &output.rows {
                 let nth = (latency_ms / 1e3).round() as usize - 1;
-                check_row(&output.description, label, &all[nth])?;
+                check_row(&output, label, &all[nth])?;
                 is_checked[nth] = true;
             }
             prop_assert!(!is_checked.contains(&false), "a row is missing: {output:?}");

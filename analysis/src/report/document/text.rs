@@ -125,10 +125,10 @@ impl Text {
         Text { spans, ..*self }
     }
 
-    /// Returns the text with `reword` applied to the content of each span.
+    /// Returns the text with `reword` applied to its prose. Code, such as a command, stays.
     pub(crate) fn reworded(mut self, reword: impl Fn(&str) -> String) -> Self {
         for span in &mut self.spans {
-            if let Span::Plain(text) | Span::Code(text) | Span::Emphasis(text) = span {
+            if let Span::Plain(text) | Span::Emphasis(text) = span {
                 *text = reword(text);
             }
         }

@@ -9,7 +9,7 @@ use super::reference::References;
 use super::selection::Selection;
 use super::table::{self, Arrangement};
 use super::{Filter, QueryError, TableFormat, TableLayout};
-use crate::lists::{distinct, grouped_by, listed, text_if};
+use crate::lists::{grouped_by, join_non_empty, listed, text_if};
 use crate::report::document::text::{one_line, replace_names};
 use crate::report::document::{Column, Text};
 use crate::report::wording::description::OwnName;
@@ -67,10 +67,14 @@ impl Rename {
             }
         }
         let (old, _) = self.readings().last().unwrap_or_default();
-        let names = distinct(candidates.iter().map(|one| shell_word(&one.shown)));
+        let by_kind = grouped_by(candidates, |one| one.kind()).into_iter();
+        let names = by_kind.map(|same_kind| {
+            let names = same_kind.iter().map(|one| shell_word(&one.shown));
+            format!("{}: {}", same_kind[0].kind(), join_non_empty(names, ", "))
+        });
         Err(QueryError::Conflict(one_line(&format!(
-            "{self}: the table has no value or heading {old:?}. It has: {}",
-            names.join(", ")
+            "{self}: the table has no value or heading {old:?}. It has {}",
+            join_non_empty(names, "; ")
         ))))
     }
 }
@@ -91,9 +95,9 @@ enum Target {
 /// How well a user's old name fits. The best fit comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Fit {
-    AsShown,
-    OtherSpelling,
-    OnlyInNotes,
+    InTable,
+    InNotesOrOtherSpelling,
+    OtherSpellingOfNotes,
 }
 
 /// A target with the names that select it.
@@ -148,12 +152,19 @@ impl<'a> Candidate<'a> {
         let is_other_spelling = old == self.full_name
             || self.other_names.iter().any(|name| name == old)
             || (self.value).is_some_and(|(dimension, row)| dimension.matches(row, old));
-        match (is_as_shown, is_other_spelling) {
-            (false, false) => None,
-            _ if self.is_only_in_notes => Some(Fit::OnlyInNotes),
-            (true, _) => Some(Fit::AsShown),
-            (false, true) => Some(Fit::OtherSpelling),
+        if is_as_shown && !self.is_only_in_notes {
+            Some(Fit::InTable)
+        } else if is_as_shown || (is_other_spelling && !self.is_only_in_notes) {
+            Some(Fit::InNotesOrOtherSpelling)
+        } else {
+            is_other_spelling.then_some(Fit::OtherSpellingOfNotes)
         }
+    }
+
+    /// For example `replicas` for a value.
+    fn kind(&self) -> &'a str {
+        self.value
+            .map_or("headings", |(dimension, _)| &dimension.name)
     }
 
     fn renamed(&self, old: &str, new: &str) -> Renamed {

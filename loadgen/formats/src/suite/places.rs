@@ -72,15 +72,15 @@ fn why_not_slower(configuration: &RunSettings) -> Option<&'static str> {
     None
 }
 
-/// Names the option that gives a setting its value. A table of round trips has only its key in a
-/// suite.
+/// Names the option and the key of a suite that give a setting its value, because the user may have
+/// typed either. A table of round trips has no option.
 fn option_name(setting: Setting, settings: &Added) -> String {
     match setting {
         Setting::RoundTrips if settings.text(setting) == Some(WORLD) => {
-            format!("--network {WORLD}")
+            format!("--network {WORLD} (network in a suite)")
         }
         Setting::RoundTrips => setting.key().to_owned(),
-        _ => format!("--{}", setting.name()),
+        _ => format!("--{} ({} in a suite)", setting.name(), setting.key()),
     }
 }
 

@@ -204,7 +204,7 @@ fn advice_without_runs(suite: &Suite) -> String {
     };
     let systems: Vec<String> = suite.systems.iter().map(System::to_string).collect();
     format!(
-        "{} cannot have --fault action={}. Leave out that fault, or measure telegraft",
+        "{} cannot have the fault “{}”. Leave out that --fault, or choose a workload without it",
         systems.join(" and "),
         fault.action
     )
@@ -374,10 +374,7 @@ replicas = [5]
         let mut with_add = for_etcd.clone();
         with_add.set_faults(vec![suite::parse_fault("at=1s,action=add").expect("right")]);
         let said = refusal(&with_add);
-        assert!(
-            said.contains("etcd cannot have --fault action=add"),
-            "{said}"
-        );
+        assert!(said.contains("etcd cannot have the fault “add”"), "{said}");
         assert!(!said.contains("write-heavy"), "{said}");
 
         let mut with_sites = for_etcd;

@@ -219,7 +219,7 @@ impl<'a> Picture<'a> {
     fn draw_within_size(&mut self, draw: impl Fn(&Custom) -> Plot) -> Result<Plot, QueryError> {
         let mut plot = draw(&self.custom);
         if self.excess_percent(&plot).is_some() && self.layout.subtitle.is_none() {
-            let scope = std::mem::replace(&mut self.custom.subtitle, self.selection.clone());
+            let scope = std::mem::take(&mut self.custom.subtitle);
             // The printed set-up says the same.
             if self.described_subtitles.is_empty() {
                 self.messages.push(format!(
@@ -227,10 +227,6 @@ impl<'a> Picture<'a> {
                 ));
             }
             plot = draw(&self.custom);
-            if self.excess_percent(&plot).is_some() {
-                self.custom.subtitle.clear();
-                plot = draw(&self.custom);
-            }
         }
         let pauses = self.cpu_limit.map(CpuLimitNote::phrase);
         if self.layout.subtitle.is_some() {
@@ -276,6 +272,16 @@ impl<'a> Picture<'a> {
             return Err(QueryError::Conflict(format!(
                 "the plot does not fit --size: it needs at least {percent} % more height"
             )));
+        }
+        // The notes come first, and the selection gets the room that they leave.
+        if self.custom.subtitle.is_empty() && self.layout.subtitle.is_none() {
+            self.custom.subtitle.clone_from(&self.selection);
+            let with_selection = draw(&self.custom);
+            if self.excess_percent(&with_selection).is_none() && !self.custom.cuts_subtitle() {
+                plot = with_selection;
+            } else {
+                self.custom.subtitle.clear();
+            }
         }
         if let Some(title) = self.legend_title.take() {
             self.custom.legend_title = Some(title.clone());

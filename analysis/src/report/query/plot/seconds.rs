@@ -80,8 +80,8 @@ fn event_label(event: &EventRow) -> String {
         Some(EventKind::Mend) => format!("reconnect replica {replica}"),
         // The event has the id of the new replica, and the role of the old one.
         Some(EventKind::Replace) => match event.detail.parse::<FaultTarget>() {
-            Ok(role) => format!("replace {role} by replica {replica}"),
-            Err(_) => format!("replace a replica by replica {replica}"),
+            Ok(role) => format!("replace {role} with replica {replica}"),
+            Err(_) => format!("replace with new replica {replica}"),
         },
         _ => format!("{} replica {replica}", event.event),
     }
@@ -94,7 +94,7 @@ fn short_event_label(event: &EventRow) -> String {
         Some(EventKind::Leader) => format!("{replica} leads"),
         Some(EventKind::Vote) => format!("voter {replica}"),
         Some(EventKind::Mend) => format!("heal {replica}"),
-        Some(EventKind::Replace) => format!("replace by {replica}"),
+        Some(EventKind::Replace) => format!("replace with {replica}"),
         _ => format!("{} {replica}", event.event),
     }
 }

@@ -2,9 +2,9 @@
 
 use std::slice::from_ref;
 
-use super::PlotLayout;
 use super::lines::{Cut, Lines, Part, readable_parts, require_single_part};
 use super::picture::{JsonPoint, Picture, with_unit};
+use super::{PlotFormat, PlotLayout};
 use crate::lists::{distinct, join_non_empty, text_if};
 use crate::number::sig3;
 use crate::plots::sweep::{self, Ceiling, Point, PointValue, Quantity, Sweep};
@@ -294,7 +294,10 @@ impl<'a> Plotter<'a> {
 
     fn position_by_setting(&self, rows: Vec<Row>, dimension: &Dimension) -> Option<XPosition> {
         Some(XPosition {
-            name: dimension.shown(rows[0])?,
+            name: match self.layout.format {
+                PlotFormat::Json => dimension.stored(rows[0])?,
+                _ => dimension.shown(rows[0])?,
+            },
             number: if self.layout.bars {
                 None
             } else {

@@ -105,6 +105,7 @@ impl Results<'_> {
         if entries.iter().any(|entry| entry.search.is_some()) {
             scope.shown.push(Key::Of(Setting::Rate));
         }
+        scope.shows_stored_names = self.is_for_programs;
         scope.covers_one_operation = entries.iter().any(|entry| entry.op != ALL);
         let groups = distinct(entries.iter().map(|entry| &*entry.group));
         Description::new(self.context, &groups, &scope)

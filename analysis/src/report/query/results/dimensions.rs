@@ -128,7 +128,7 @@ impl Entry<'_> {
         let value = key.value(&self.group)?;
         let definition = setting.definition();
         let spelled = Results::spelled(&self.group, setting);
-        let label = line.label_of(setting).filter(|_| !is_for_programs);
+        let label = line.label_of(setting);
         Some(Level {
             is_default: definition
                 .usual
@@ -137,7 +137,9 @@ impl Entry<'_> {
             spelled,
             label: label.map(str::to_owned),
             phrase: match (setting, label) {
-                (_, Some(label)) => format!("{} {label}", setting.names().title),
+                (_, Some(label)) if !is_for_programs => {
+                    format!("{} {label}", setting.names().title)
+                }
                 (Setting::MessageBytes | Setting::Build | Setting::Cpus, _) => {
                     key.phrase(&self.group)
                 }

@@ -53,6 +53,8 @@ pub(crate) struct Scope {
     pub(crate) shows_labels: bool,
     /// Whether the output has the site of each replica and of the leader, and the slow replica.
     pub(crate) shows_sites: bool,
+    /// Whether the output has the stored names of faults, as CSV does, in place of their labels.
+    pub(crate) shows_stored_names: bool,
     /// Whether the values cover only one of several operations.
     pub(crate) covers_one_operation: bool,
     pub(crate) own_names: Vec<OwnName>,

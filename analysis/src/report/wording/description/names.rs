@@ -9,7 +9,7 @@ use super::statement::Property;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::lists::{grouped_by, listed};
-use crate::report::wording::english;
+use crate::report::wording::{english, varied};
 
 /// The keys that name configurations even if the output does not show them.
 pub(super) const SUBJECT: [Key; 2] = [Key::Workload, Key::Of(Setting::System)];
@@ -61,6 +61,7 @@ fn words(key: Key, group: &Group<'_>, scope: &Scope) -> Option<String> {
         (None, Key::Workload | Key::Of(Setting::RoundTrips | Setting::Placement)) => {
             key.phrase(group)
         }
+        (None, Key::Of(Setting::Fault)) if scope.shows_stored_names => varied::phrase(key, group),
         (None, Key::Of(setting)) => english::setting(setting, group.config()),
     })
 }

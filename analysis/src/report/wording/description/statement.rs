@@ -278,7 +278,9 @@ impl Configuration<'_> {
 
     fn on_setting(&self, setting: Setting) -> Option<Statement> {
         let row = self.group.config();
-        let is_shown = self.shown.contains(&Key::Of(setting));
+        // A stored name may have a checksum where the label has the times.
+        let lacks_label = self.scope.shows_stored_names && row.label_of(setting).is_some();
+        let is_shown = self.shown.contains(&Key::Of(setting)) && !lacks_label;
         if let Some(places) = &self.places
             && let Some(phrase) = self.networks.phrase(setting, row, places)
         {
