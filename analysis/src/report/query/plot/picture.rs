@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::{PlotFormat, PlotLayout, Size};
 use crate::input::op::Op;
 use crate::lists::{join_non_empty, present, text_if};
-use crate::plots::{Custom, Heading, PNG_SCALE, Plot, marked_label};
+use crate::plots::{Custom, Heading, MAX_EVENT_ROWS, PNG_SCALE, Plot, marked_label};
 use crate::report::document::{CpuLimitNote, Text, doubts};
 use crate::report::query::dataset::{Annotations, SetUp};
 use crate::report::query::selection::Selection;
@@ -126,6 +126,7 @@ impl<'a> Picture<'a> {
             height: layout.size.map(|size| size.height),
             allows_flat_panels: false,
             cuts_labels: false,
+            event_rows: None,
             svg_size: layout.size.map(Size::in_svg),
             log: layout.log,
             is_standalone: true,
@@ -218,7 +219,7 @@ impl<'a> Picture<'a> {
     fn draw_within_size(&mut self, draw: impl Fn(&Custom) -> Plot) -> Result<Plot, QueryError> {
         let mut plot = draw(&self.custom);
         if self.excess_percent(&plot).is_some() && self.layout.subtitle.is_none() {
-            let scope = std::mem::replace(&mut self.custom.subtitle, self.selection.clone());
+            let scope = std::mem::take(&mut self.custom.subtitle);
             // The printed set-up says the same.
             if self.described_subtitles.is_empty() {
                 self.messages.push(format!(
@@ -226,10 +227,6 @@ impl<'a> Picture<'a> {
                 ));
             }
             plot = draw(&self.custom);
-            if self.excess_percent(&plot).is_some() {
-                self.custom.subtitle.clear();
-                plot = draw(&self.custom);
-            }
         }
         let pauses = self.cpu_limit.map(CpuLimitNote::phrase);
         if self.layout.subtitle.is_some() {
@@ -265,16 +262,26 @@ impl<'a> Picture<'a> {
         }
         if self.excess_percent(&plot).is_some() {
             self.custom.cuts_labels = true;
-            plot = draw(&self.custom);
+            plot = self.draw_with_fewer_event_rows(&draw);
         }
         if self.excess_percent(&plot).is_some() {
             self.custom.notes.clear();
-            plot = draw(&self.custom);
+            plot = self.draw_with_fewer_event_rows(&draw);
         }
         if let Some(percent) = self.excess_percent(&plot) {
             return Err(QueryError::Conflict(format!(
                 "the plot does not fit --size: it needs at least {percent} % more height"
             )));
+        }
+        // The notes come first, and the selection gets the room that they leave.
+        if self.custom.subtitle.is_empty() && self.layout.subtitle.is_none() {
+            self.custom.subtitle.clone_from(&self.selection);
+            let with_selection = draw(&self.custom);
+            if self.excess_percent(&with_selection).is_none() && !self.custom.cuts_subtitle() {
+                plot = with_selection;
+            } else {
+                self.custom.subtitle.clear();
+            }
         }
         if let Some(title) = self.legend_title.take() {
             self.custom.legend_title = Some(title.clone());
@@ -288,6 +295,19 @@ impl<'a> Picture<'a> {
             ));
         }
         Ok(plot)
+    }
+
+    /// Gives the labels of events as many rows as `--size` allows, but at least one.
+    fn draw_with_fewer_event_rows(&mut self, draw: impl Fn(&Custom) -> Plot) -> Plot {
+        let mut rows = MAX_EVENT_ROWS;
+        loop {
+            self.custom.event_rows = Some(rows);
+            let plot = draw(&self.custom);
+            if rows == 1 || self.excess_percent(&plot).is_none() {
+                return plot;
+            }
+            rows -= 1;
+        }
     }
 
     fn lacks_room_for_notes(&self, plot: &Plot) -> bool {
