@@ -2,11 +2,12 @@
 
 use std::collections::HashSet;
 
+use super::experiments::PartReport;
 use super::latex::{GENERATED, paragraph};
 use crate::lists::{distinct, listed, present};
 use crate::report::document::{Document, Figure, Table, Text};
 use crate::report::output::table::latex::{escape, macro_name};
-use crate::report::wording::cells::numbered;
+use crate::report::wording::cells::{count_equal_faults, numbered};
 
 /// A figure with the name of its file and its label.
 #[derive(Clone)]
@@ -74,8 +75,17 @@ impl Floats {
         }
     }
 
+    /// Makes the floats as complete as the report's, and names their faults as the report does.
+    pub(super) fn match_report(&mut self, report: &PartReport<'_>) {
+        self.add_all_parts(&report.document);
+        for table in &mut self.tables {
+            count_equal_faults(&report.context, table);
+            *table = table.for_readers();
+        }
+    }
+
     /// Adds the other parts of each plot that the report has split.
-    pub(super) fn add_all_parts(&mut self, document: &Document) {
+    fn add_all_parts(&mut self, document: &Document) {
         let plots = document.figures();
         let mut complete = Vec::new();
         for first in &self.figures {

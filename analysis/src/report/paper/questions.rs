@@ -176,7 +176,7 @@ pub(super) fn on_measurements(report: &PartReport<'_>, has_experiments: bool) ->
         replicas_section(context, summary, document),
     ];
     for section in &mut sections {
-        section.floats.add_all_parts(document);
+        section.floats.match_report(report);
     }
     sections
 }

@@ -10,6 +10,7 @@ use crate::lists::{distinct, grouped_by, join_non_empty, listed, span};
 use crate::number::all_digits;
 use crate::report::document::{Cell, Column, Role, Table, Text};
 use crate::report::wording::context::Context;
+use crate::report::wording::english;
 use crate::report::wording::load::replay;
 use crate::report::wording::phrases::{self, plural, share_of, share_of_sends, transport};
 
@@ -127,7 +128,7 @@ fn fault(group: &Group<'_>) -> Option<String> {
     if group.is_stress() {
         Some("a seeded schedule".to_owned())
     } else if Setting::Fault.differs_from_default(row) {
-        Some(Setting::Fault.of(row)?.to_string())
+        Some(english::amount(Setting::Fault, row))
     } else if group.has_elections() {
         Some("leader kills after the load".to_owned())
     } else {

@@ -41,7 +41,7 @@ pub(in crate::report::paper) fn experiments<'r>(
     for ((name, report), heading) in names.iter().zip(reports).zip(&headings) {
         let is_unique = headings.iter().filter(|other| *other == heading).count() == 1;
         let mut floats = Floats::new(figures(report), tables(report));
-        floats.add_all_parts(&report.document);
+        floats.match_report(report);
         experiments.push(Experiment {
             name,
             report,
