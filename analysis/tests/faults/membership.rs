@@ -64,10 +64,10 @@ fn a_join_that_outlasts_its_run_makes_the_duration_a_lower_bound() {
 fn the_paper_has_the_timeline_and_the_duration_of_a_join() {
     let generated = paper(joins(&[Some(3.0), Some(4.0), Some(8.0)]).path());
     for (name, expected) in [
-        ("latency-figure", "\\label{fig:timeline}"),
-        ("latency-table", "\\label{tab:maintenance"),
-        ("latency-answer", "takes up to 6.00~s"),
-        ("abstract", "takes up to 6.00~s"),
+        ("subsections", "\\label{fig:timeline}"),
+        ("subsections", "\\label{tab:maintenance"),
+        ("subsections", "join time is 3.00~s"),
+        ("abstract", "join time is 3.00~s"),
     ] {
         let text = generated(name);
         assert!(text.contains(expected), "{expected} in {text}");
@@ -110,7 +110,7 @@ fn a_short_join_of_an_earlier_version_keeps_its_time_and_gets_a_note() {
             printed(dir.path()),
             table_text(&dir, "join-time"),
             latex("abstract").replace('~', " "),
-            latex("latency-table").replace('~', " "),
+            latex("subsections").replace('~', " "),
         ] {
             let note = "up to 400 ms of the benchmark";
             assert_eq!(text.contains(note), has_note, "{text}");

@@ -372,19 +372,19 @@ fn the_report_and_the_paper_name_failed_and_repeated_runs() {
 }
 
 #[test]
-fn an_outage_without_a_quorum_is_neither_compared_nor_in_the_abstract() {
+fn an_outage_without_a_quorum_is_not_compared_and_is_marked_in_the_abstract() {
     for (replicas, has_quorum) in [(2, false), (3, true)] {
         let dir = with_fault("kill", "leader", &[run(replicas, 1, 2_000), run(5, 1, 400)]);
         let summary = json(dir.path())["summary"].to_string();
         assert_eq!(
-            summary.contains("and 400 ms with 5 replicas"),
+            summary.contains("write outage from 2,000 to 400 ms"),
             has_quorum,
             "{summary}"
         );
         let effects = json(dir.path())["effects"].to_string();
         assert_eq!(effects.contains("failover_ms"), has_quorum, "{effects}");
         let text = paper(dir.path())("abstract");
-        assert_eq!(text.contains("no write succeeds"), has_quorum, "{text}");
+        assert_eq!(text.contains("Lost quorum"), !has_quorum, "{text}");
         let costs = &json(dir.path())["tables"]["replica-costs"]["rows"][0];
         assert_eq!(costs.get("replicas_5").unwrap().is_string(), has_quorum);
         assert_eq!(text.contains("loss of quorum"), !has_quorum, "{text}");
@@ -399,7 +399,7 @@ fn a_ratio_to_a_cluster_without_a_quorum_keeps_its_row_and_columns() {
     let effect = &json(dir.path())["tables"]["effects"]["rows"][0];
     assert_eq!(effect["change"], "2 → 5");
     assert_eq!(effect["ratio"], "⚠ –");
-    let table = paper(dir.path())("replicas-table");
+    let table = paper(dir.path())("subsections");
     assert!(
         table.contains("{ratio}") && table.contains("{change}"),
         "{table}"

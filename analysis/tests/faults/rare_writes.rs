@@ -46,12 +46,12 @@ fn every_output_says_that_a_late_outage_is_too_short() {
         printed(dir.path()),
         page(&dir),
         table_text(&dir, "failover"),
-        latex("latency-table").replace('~', " "),
+        latex("subsections").replace('~', " "),
     ] {
         assert!(text.contains(note), "{text}");
     }
-    for name in ["abstract", "latency-answer"] {
-        assert!(latex(name).contains("Writes were too rare"), "{name}");
+    for name in ["abstract", "conclusions"] {
+        assert!(latex(name).contains("writes were too rare"), "{name}");
     }
     let layout = PlotLayout {
         x: "replicas".to_owned(),

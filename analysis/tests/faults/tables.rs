@@ -157,8 +157,8 @@ fn overlapping_faults_have_their_own_outages_and_phases() {
 fn the_paper_has_the_timeline_the_faults_and_the_phases() {
     let dir = results(&[OVERLAPPING]);
     let generated = paper(dir.path());
-    assert!(generated("latency-figure").contains("fig:timeline"));
-    let tables = generated("latency-table").replace('~', " ");
+    assert!(generated("subsections").contains("fig:timeline"));
+    let tables = generated("subsections").replace('~', " ");
     for shown in ["tab:failover", "kill follower at 4s", "tab:phases"] {
         assert!(tables.contains(shown), "{shown}: {tables}");
     }
@@ -178,7 +178,7 @@ fn only_the_files_have_the_phases_of_an_open_loop_without_percentiles() {
         }
         let draft = report::draft(&[dir.path().to_owned()]).unwrap();
         draft.write(dir.path()).unwrap();
-        let latex = paper(dir.path())("latency-table").replace('~', " ");
+        let latex = paper(dir.path())("subsections").replace('~', " ");
         let phase = "0s: no fault";
         let report = draft.report();
         let summary = draft.styled_summary("");
