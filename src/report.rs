@@ -99,6 +99,7 @@ pub(crate) struct Args {
     /// Write a paper about the results, as a LaTeX project.
     ///
     /// `main.tex` is written once and is then yours. The next time, only the files in `generated/` change.
+    /// Each sweep, fault or search gets a subsection, which inputs your `discussion-NAME.tex`.
     #[arg(long, value_name = "OUT", help_heading = INSTEAD_HEADING)]
     #[arg(conflicts_with_all = ["out", "export", "write_up", "ReportArgs"])]
     paper: Option<PathBuf>,

@@ -114,6 +114,13 @@ fn separate_experiments_keep_their_order_and_their_own_values() {
             }
             assert!(files[&own].contains(&format!("\\input{{discussion-{name}.tex}}")));
         }
+        for label in [
+            "tab:results-sizes",
+            "tab:results-link-delay",
+            "fig:throughput-rtt-link-delay",
+        ] {
+            assert!(labels(&files).contains(&label), "{label}");
+        }
         assert!(files["method.tex"].contains("12 runs of 4 configurations"));
         assert!(files.values().all(|text| !text.contains("\\gap")));
 
@@ -272,6 +279,83 @@ fn an_earlier_main_tex_gets_the_experiments_and_a_note() {
     assert!(has_note());
     let threats = fs::read_to_string(out.join("generated/threats.tex")).unwrap();
     assert!(threats.ends_with("\\input{generated/experiment-sizes}\n"));
+}
+
+#[test]
+fn a_plot_that_the_report_splits_has_all_its_parts() {
+    let variant = |(clients, replicas): (usize, usize)| -> Variant {
+        Box::new(move |row| {
+            row.suite = "mine".to_owned();
+            row.clients = clients;
+            row.connections = clients;
+            row.replicas = replicas;
+        })
+    };
+    let grid = (1..=9).flat_map(|clients| (1..=9).map(move |replicas| (clients, replicas)));
+    let dir = tempfile::tempdir().unwrap();
+    steady_sweep(dir.path(), 1, &grid.map(variant).collect::<Vec<_>>());
+    let draft = telegraft_analysis::report::draft(&[dir.path().to_owned()]).unwrap();
+    let markdown = &draft.report().markdown;
+    let parts = markdown.matches("](plots/throughput-clients").count();
+    assert!(parts > 1, "{markdown}");
+    let text = super::paper(dir.path())("subsections");
+    let figures = text.matches("\\caption{Throughput by number of clients.");
+    assert_eq!(figures.count(), parts, "{text}");
+}
+
+#[test]
+fn a_program_without_a_valid_run_does_not_get_the_result_of_telegraft() {
+    fn failed(row: &mut RunRow, replicas: usize) {
+        program_variant("mine", replicas, 93, 1.0)(row);
+        row.verdict = "invalid:generator-saturated".into();
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let edits: [Edit; 4] = [
+        |row| failed(row, 1),
+        |row| failed(row, 3),
+        |row| set_size(row, 1),
+        |row| set_size(row, 3),
+    ];
+    let files = paper(&[results(dir.path(), "both", &edits)]);
+    for name in ["abstract.tex", "conclusions.tex"] {
+        let text = &files[name];
+        assert!(
+            text.contains("no valid run") && !text.contains("ops/s"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_finding_names_the_end_of_a_sweep_that_has_no_valid_run() {
+    let dir = tempfile::tempdir().unwrap();
+    let failed: Edit = |row| {
+        set_size(row, 5);
+        row.verdict = "invalid:generator-saturated".into();
+    };
+    let edits = [
+        |row: &mut RunRow| set_size(row, 1),
+        |row: &mut RunRow| set_size(row, 3),
+        failed,
+    ];
+    let text = &paper(&[results(dir.path(), "sizes", &edits)])["abstract.tex"];
+    assert!(
+        text.contains("There is no valid run with 5 replicas."),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_dropped_experiment_loses_its_file_and_its_discussion_gets_a_note() {
+    let dir = tempfile::tempdir().unwrap();
+    let out = dir.path().join("paper");
+    let notes = |path| write_paper(&[path], &out).unwrap().left_out.concat();
+    assert!(notes(sizes(dir.path(), "sizes")).contains("main.tex: discussion-sizes.tex."));
+    fs::write(out.join("discussion-sizes.tex"), "Mine.").unwrap();
+    assert!(
+        notes(delays(dir.path(), "delays")).contains("No experiment inputs discussion-sizes.tex.")
+    );
+    assert!(!out.join("generated/experiment-sizes.tex").exists());
 }
 
 #[test]

@@ -142,8 +142,8 @@ fn a_sweep_of_two_settings_has_a_sentence_on_each_and_its_tables_and_figures() {
     ] {
         assert!(text.contains(expected), "{expected} in {text}");
     }
-    for text in ["abstract", "conclusions"].map(&generated) {
-        assert_eq!(text.matches("Going from").count(), 1, "{text}");
+    for (name, sentences) in [("abstract", 1), ("conclusions", 2)] {
+        assert_eq!(generated(name).matches("Going from").count(), sentences);
     }
 }
 

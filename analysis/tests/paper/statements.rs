@@ -66,7 +66,7 @@ fn a_peer_has_its_version_as_a_rival_and_as_the_subject() {
         (vec![load(3, 64, 930, 1.0), peer()], "mine", "method"),
         (
             vec![load(3, 64, 930, 1.0), peer()],
-            "peers",
+            "exam",
             "systems-answer",
         ),
     ] {

@@ -353,7 +353,7 @@ fn a_finding_quotes_the_results_even_if_the_paired_ratio_differs() {
     let (_dir, draft) = reported(3, &[lacks_first_trial, has_fast_first_trial]);
     assert_has(
         answer(&draft, Question::Sweep),
-        &["from 2,750 to 12,800 ops/s (2× per trial"],
+        &["from 2,750 to 12,800 ops/s (2× from per-trial values"],
     );
 }
 

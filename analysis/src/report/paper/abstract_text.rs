@@ -5,12 +5,12 @@ use super::conclusions::{
 };
 use super::experiments::description::Design;
 use super::experiments::subsection::Experiment;
-use super::method::directories_sentence;
+use super::method::{directories_sentence, machines};
 use super::{Results, latency, latex, speed};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::system::Subject;
-use crate::lists::{distinct, present};
+use crate::lists::present;
 use crate::report::document::{Text, doubts};
 use crate::report::sections::results::failover;
 use crate::report::sections::results::growth::durations::join_sentence;
@@ -23,7 +23,8 @@ use crate::report::wording::{caveats, cells, site};
 
 const CAVEATS: &str = "Some results have caveats, which the evaluation states.";
 
-const SEVERAL_MACHINES: &str = "The experiments ran on different machines, which the method names.";
+const SEVERAL_MACHINES: &str =
+    "The experiments ran on different machines or builds, which the method names.";
 
 /// The results of more experiments would not fit on the title page.
 const MAX_EXPERIMENTS: usize = 5;
@@ -35,7 +36,7 @@ pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> St
         paragraph(performance(&results.questions.context, versions)),
     ];
     paragraphs.extend(experiments.iter().take(MAX_EXPERIMENTS).map(|experiment| {
-        let result = Text::plain(format!(" {}", experiment.result()));
+        let result = Text::plain(format!(" {}", experiment.result(1)));
         Text::emphasis(format!("{}.", experiment.heading)).then(result)
     }));
     if experiments.len() > MAX_EXPERIMENTS {
@@ -90,18 +91,11 @@ fn opening(results: &Results<'_>, experiments: &[Experiment<'_>]) -> Vec<String>
         answers_title(&results.questions.context).then(|| question.to_owned()),
         Some(format!("This report evaluates {subject}.")),
     ]);
-    let mut parts = vec![results.questions.context.data];
-    parts.extend(
-        experiments
-            .iter()
-            .map(|experiment| experiment.context().data),
-    );
-    let sites = parts
-        .into_iter()
-        .filter_map(|data| Some(site::sentence(data, data.runs.first()?)));
-    match &distinct(sites)[..] {
-        [_, _, ..] => sentences.push(SEVERAL_MACHINES.to_owned()),
-        site => sentences.extend_from_slice(site),
+    let presented = results.presented.context.data;
+    if !experiments.is_empty() && machines(presented).is_some() {
+        sentences.push(SEVERAL_MACHINES.to_owned());
+    } else {
+        sentences.extend(data.runs.first().map(|run| site::sentence(data, run)));
     }
     sentences
 }

@@ -97,7 +97,7 @@ pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> St
     all.extend(results.versions.as_ref().and_then(versions_conclusion));
     all.extend(experiments.iter().map(|experiment| Conclusion {
         lesson: format!("{}.", experiment.heading),
-        reasons: vec![experiment.result()],
+        reasons: vec![experiment.result(usize::MAX)],
         caveats: experiment.caveats(),
     }));
     itemize(all.iter().map(item))

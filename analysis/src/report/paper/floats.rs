@@ -1,6 +1,7 @@
 //! The figures and tables of one section of the paper, with their labels and files.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
+use std::iter::zip;
 
 use super::experiments::PartReport;
 use super::latex::{GENERATED, paragraph};
@@ -39,6 +40,8 @@ pub(super) struct Floats {
     pub(super) replaced_tables: Vec<String>,
     /// The names of tables without a value. Their labels refer to the last table.
     pub(super) blank_tables: Vec<String>,
+    /// A second label for some labels, such as `tab:results-link-delay` for `tab:results`.
+    aliases: HashMap<String, String>,
 }
 
 impl Floats {
@@ -120,6 +123,31 @@ impl Floats {
         self.blank_tables.retain(|name| labels.take("tab", name));
     }
 
+    /// Gives each figure and table a second label: its entry in the list, followed by `suffix`.
+    pub(super) fn add_aliases(
+        &mut self,
+        labels: &mut Labels,
+        figures: &[String],
+        tables: &[String],
+        suffix: &str,
+    ) {
+        let figures = zip(&self.figures, figures).map(|(named, stem)| ("fig", &named.name, stem));
+        let tables = zip(&self.tables, tables).map(|(table, stem)| ("tab", &table.name, stem));
+        for (kind, name, stem) in figures.chain(tables) {
+            let alias = format!("{stem}-{suffix}");
+            if labels.take(kind, &alias) {
+                self.aliases
+                    .insert(format!("{kind}:{name}"), format!("{kind}:{alias}"));
+            }
+        }
+    }
+
+    /// Returns the second label of the float that has just been written, if it has one.
+    fn alias(&self, counter: &str, label: &str) -> String {
+        let alias = self.aliases.get(label);
+        alias.map_or(String::new(), |alias| label_without_float(counter, alias))
+    }
+
     /// Returns a sentence that refers to all floats, after a space. It is empty without floats.
     pub(super) fn references(&self) -> String {
         let shown = self.figures.iter().filter(|named| !named.figure.is_blank());
@@ -157,12 +185,21 @@ impl Floats {
     pub(super) fn figures_latex(&self) -> String {
         let figures = self.figures.iter();
         figures
-            .map(|named| float(&named.name, &named.figure))
+            .map(|named| {
+                float(&named.name, &named.figure)
+                    + &self.alias("figure", &format!("fig:{}", named.name))
+            })
             .collect()
     }
 
     pub(super) fn tables_latex(&self) -> String {
-        let mut sources: Vec<String> = self.tables.iter().map(Table::latex_on_wide_page).collect();
+        let mut sources: Vec<String> = self
+            .tables
+            .iter()
+            .map(|table| {
+                table.latex_on_wide_page() + &self.alias("table", &format!("tab:{}", table.name))
+            })
+            .collect();
         let label = |name: &String| label_without_float("table", &format!("tab:{name}"));
         let replaced = self.replaced_tables.iter().map(label);
         sources.insert(sources.len().min(1), replaced.collect());

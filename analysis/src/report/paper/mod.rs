@@ -28,6 +28,7 @@ use std::path::{Path, PathBuf};
 use telegraft_formats::results::Percentile;
 
 use crate::input::data::Data;
+use crate::lists::listed;
 use crate::report::output::table::latex::escape::escape;
 use crate::report::output::{own_files, values};
 use crate::report::sections::left_out::Hidden;
@@ -51,8 +52,8 @@ const GENERATED_HEADER: &str =
 const MISSING_VERSIONS_SECTION: &str = "main.tex lacks the section \"Before and after\". Add \\input{generated/versions-answer} to it, and the \
     same for versions-figure and versions-table.";
 
-const MISSING_EXPERIMENTS: &str = "main.tex shows the experiments only after the threats to validity. To move them, add \
-    \\input{generated/experiments} before that heading.";
+const MISSING_EXPERIMENTS: &str = "main.tex lacks \\input{generated/experiments}, so the experiments appear only at the end of \
+    generated/threats. Add that line before the threats to validity.";
 
 /// What was written.
 #[derive(Clone, Debug)]
@@ -125,7 +126,9 @@ pub fn write_paper_with(
     }
     files.push(tex_file("values", &macros));
     replace_generated(&out.join(GENERATED), &files)?;
+    remove_earlier_experiments(&out.join(GENERATED), &files)?;
     let is_new = create_main(&main)?;
+    notes.extend(discussion_notes(out, &experiments));
 
     // A configuration of a later directory may fit into no table.
     if questions.context.data.sources.len() > 1
@@ -271,12 +274,62 @@ fn tex_file(name: &str, text: &str) -> (String, Vec<u8>) {
     (format!("{name}.tex"), content.into_bytes())
 }
 
+/// Returns the names of the files in a directory that begin with `prefix` and end with `.tex`.
+fn tex_files(directory: &Path, prefix: &str) -> Vec<String> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    let mut names: Vec<String> = entries
+        .filter_map(|entry| entry.file_name().into_string().ok())
+        .collect();
+    names.retain(|name| name.starts_with(prefix) && name.ends_with(".tex"));
+    names.sort();
+    names
+}
+
+/// Names the author's discussions that are missing, and those that no experiment inputs.
+fn discussion_notes(out: &Path, experiments: &[Experiment<'_>]) -> Vec<String> {
+    let wanted: Vec<String> = experiments
+        .iter()
+        .map(Experiment::discussion_file)
+        .collect();
+    let written = tex_files(out, subsection::DISCUSSION_PREFIX);
+    let missing = listed(wanted.iter().filter(|name| !written.contains(name)), "and");
+    let unused = listed(written.iter().filter(|name| !wanted.contains(name)), "or");
+    let mut notes = Vec::new();
+    if !missing.is_empty() {
+        notes.push(format!(
+            "Discuss each experiment in a file beside main.tex: {missing}."
+        ));
+    }
+    if !unused.is_empty() {
+        notes.push(format!(
+            "No experiment inputs {unused}. The command must name all result directories of the paper."
+        ));
+    }
+    notes
+}
+
+/// Removes the generated subsections that are not among the `files`, because their numbers are outdated.
+fn remove_earlier_experiments(
+    directory: &Path,
+    files: &[(String, Vec<u8>)],
+) -> Result<(), AnalysisError> {
+    for name in tex_files(directory, subsection::FILE_PREFIX) {
+        let path = directory.join(&name);
+        if files.iter().all(|(current, _)| *current != name) && has_header(&path) {
+            fs::remove_file(&path).map_err(io_failure("remove", &path))?;
+        }
+    }
+    Ok(())
+}
+
+fn has_header(path: &Path) -> bool {
+    own_files::head(path).is_some_and(|head| head.starts_with(GENERATED_HEADER.trim_end()))
+}
+
 /// Replaces files in a directory. Fails before writing if one of them was not generated.
 fn replace_generated(directory: &Path, files: &[(String, Vec<u8>)]) -> Result<(), AnalysisError> {
     for path in files.iter().map(|(name, _)| directory.join(name)) {
-        let has_mark = own_files::head(&path)
-            .is_some_and(|head| head.starts_with(GENERATED_HEADER.trim_end()));
-        if !has_mark && !own_files::is_plot(&path) && fs::symlink_metadata(&path).is_ok() {
+        if !has_header(&path) && !own_files::is_plot(&path) && fs::symlink_metadata(&path).is_ok() {
             return Err(AnalysisError::Foreign { path });
         }
     }

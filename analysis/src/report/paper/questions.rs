@@ -149,7 +149,7 @@ pub(super) fn sections(results: &Results<'_>, experiments: &[Experiment<'_>]) ->
     let mut sections = on_measurements(results.questions, !experiments.is_empty());
     sections.insert(1, consistency_section(results, experiments));
     sections.push(versions_section(results.all_systems, versions));
-    sections.push(systems_section(results, versions));
+    sections.push(systems_section(results, experiments));
     for section in &mut sections {
         if section.answer.is_empty() {
             section.floats = Floats::default();
@@ -218,17 +218,18 @@ fn actors_section(context: &Context<'_>, document: &Document) -> PaperSection {
     }
 }
 
-/// The text covers all that the paper presents. The table of lags has only its first part.
+/// The text covers all that the paper presents. The table of lags is that of the first part with lags.
 fn consistency_section(results: &Results<'_>, experiments: &[Experiment<'_>]) -> PaperSection {
     let context = results.presented.context.subject_only();
     let PartReport {
         summary, document, ..
     } = results.presented;
-    let first_part = match experiments.first() {
-        Some(first) if first.report.directories[0] == 0 => first.report,
-        Some(first) if results.questions.directories.is_empty() => first.report,
-        _ => results.questions,
-    };
+    let mut parts: Vec<&PartReport<'_>> = experiments
+        .iter()
+        .map(|experiment| experiment.report)
+        .collect();
+    parts.push(results.questions);
+    parts.sort_by_key(|part| part.directories.first());
     let runs = &context.data.stress;
     let outage = stress::longest_outage(runs)
         .map(|time| format!("Writes were unavailable for up to {time}."));
@@ -261,8 +262,10 @@ fn consistency_section(results: &Results<'_>, experiments: &[Experiment<'_>]) ->
         .filter(|table| table.rows.len() > 1);
     let [situations, stress_table] =
         [situations, stress_table].map(|table| table.map(without_constant_names));
-    let lags = table(&first_part.document, TableId::Consistency)
-        .filter(|table| table.position("lag_max_entries").is_some());
+    let mut lags = parts
+        .iter()
+        .filter_map(|part| table(&part.document, TableId::Consistency));
+    let lags = lags.find(|table| table.position("lag_max_entries").is_some());
     let is_unanswered = !conclusions::has_faults(context) && summary.consistent != Some(false);
     let verdict = paragraph(present([Some(summary.verdict.clone()), order]));
     let audit_caveat = if experiments.is_empty() {
@@ -484,7 +487,8 @@ fn versions_section(
     }
 }
 
-fn systems_section(results: &Results<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSection {
+fn systems_section(results: &Results<'_>, experiments: &[Experiment<'_>]) -> PaperSection {
+    let versions = results.versions.as_ref();
     let all_systems = results.all_systems;
     let is_sweep_of_systems = results.whole.is_part_of_sweep;
     // The section "Before and after" has the throughput of the versions.
@@ -513,11 +517,29 @@ fn systems_section(results: &Results<'_>, versions: Option<&Versions<'_, '_>>) -
             &all_systems.select(is_other_system),
         ));
     }
+    // The subsections of experiments may have the whole comparison.
+    let is_in_experiment = |group: &&Group<'_>| {
+        let mut directories = experiments
+            .iter()
+            .flat_map(|experiment| experiment.report.directories);
+        directories.any(|directory| *directory == group.directory())
+    };
+    let others = all_systems.select(is_other_system);
+    let is_repetition =
+        !others.is_empty() && others.iter().all(is_in_experiment) && tables.is_empty();
+    if is_repetition {
+        sentences.clear();
+    }
     if versions.is_none() {
         sentences.extend(other_program_verdicts(all_systems, None));
     }
     PaperSection {
         switch: Some("HasSystems"),
+        is_related: if is_repetition {
+            |context| context.data.of_others().next().is_some()
+        } else {
+            |_| false
+        },
         ..PaperSection::new("systems", paragraph(sentences), Vec::new(), tables)
     }
 }

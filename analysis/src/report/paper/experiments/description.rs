@@ -24,6 +24,8 @@ pub(super) fn heading(context: &Context<'_>) -> String {
     if keys.iter().any(is_swept) && !is_search(context) {
         keys.retain(is_swept);
     }
+    // The subject names the faults.
+    keys.retain(|key| *key != Key::Of(Setting::Fault));
     let settings = listed(keys.into_iter().map(key_title), "and");
     subject(context) + &text_if(!settings.is_empty(), format!(" by {settings}"))
 }

@@ -1,5 +1,5 @@
 //! Names the experiments. ⚠ An author's `discussion-NAME.tex` belongs to one name, so a name must
-//! depend neither on the order of the directories, nor on a directory that is measured later.
+//! not depend on the order of the directories, and must never pass to another experiment.
 
 use std::path::Path;
 
@@ -65,10 +65,15 @@ fn plain_name(input: Input<'_>, part: &Part, source: &Source) -> String {
         Some(_) => path.to_owned(),
         None => path.canonicalize().unwrap_or_default(),
     };
-    match slug(&path.file_name().unwrap_or_default().to_string_lossy()) {
-        name if name.is_empty() => "experiment".to_owned(),
-        name => name,
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let slug = slug(&name);
+    if name.is_ascii() && !slug.is_empty() {
+        return slug;
     }
+    // A checksum stands for the other letters.
+    let mut checksum = flate2::Crc::new();
+    checksum.update(name.as_bytes());
+    join_non_empty([slug, format!("{:08x}", checksum.sum())], "-")
 }
 
 /// Keeps the ASCII letters and digits of a text, in lower case, with hyphens between its words. Such

@@ -53,6 +53,10 @@ pub(super) fn take_over(floats: &mut Floats, report: &PartReport<'_>, labels: &L
         }
         floats.blank_tables.extend(section.floats.blank_tables);
     }
+    // Earlier versions made a grid of several sweeps.
+    if report.context.is_sweep() {
+        floats.replaced_tables.push(TableId::Sweep.into());
+    }
 }
 
 /// Returns the plot of a sweep's leading metric. It has the next number of that metric's question.

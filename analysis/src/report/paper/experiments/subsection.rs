@@ -3,7 +3,7 @@
 use super::description::Design;
 use super::names::slug;
 use super::{PartReport, description, question_floats};
-use crate::lists::present;
+use crate::lists::{present, text_if};
 use crate::report::document::{Block, Figure, Table, TableId, Text};
 use crate::report::output::table::latex::escape::escape;
 use crate::report::paper::floats::{Floats, Labels, NamedFigure, numbered_figures};
@@ -15,6 +15,12 @@ use crate::report::sections::over_time;
 use crate::report::sections::results::{faults, sweep};
 use crate::report::wording::caveats;
 use crate::report::wording::context::Context;
+
+/// Begins the name of an experiment's generated file.
+pub(in crate::report::paper) const FILE_PREFIX: &str = "experiment-";
+
+/// Begins the name of the author's file on an experiment.
+pub(in crate::report::paper) const DISCUSSION_PREFIX: &str = "discussion-";
 
 const NO_FINDING: &str = "The experiment has no valid run.";
 
@@ -60,8 +66,7 @@ pub(in crate::report::paper) fn experiments<'r>(
 /// Returns the timelines of the configurations with faults, and the report's other lead plots.
 fn figures(report: &PartReport<'_>) -> Vec<NamedFigure> {
     let timelines = over_time::all_fault_timelines(&report.context);
-    let is_replaced =
-        |figure: &Figure| !timelines.is_empty() && figure.name.starts_with("timeline-");
+    let is_replaced = |figure: &Figure| !timelines.is_empty() && is_timeline(figure);
     let lead = report.document.lead.iter().filter_map(|block| match block {
         Block::Figure(figure) if !is_replaced(figure) => Some(NamedFigure {
             name: slug(&figure.name),
@@ -71,6 +76,10 @@ fn figures(report: &PartReport<'_>) -> Vec<NamedFigure> {
     });
     let lead: Vec<NamedFigure> = lead.collect();
     [numbered_figures("timeline", timelines), lead].concat()
+}
+
+fn is_timeline(figure: &Figure) -> bool {
+    figure.name.starts_with("timeline-")
 }
 
 fn tables(report: &PartReport<'_>) -> Vec<Table> {
@@ -118,14 +127,42 @@ impl Experiment<'_> {
                 table.own_title = Some(format!("{} ({})", table.title(), self.name));
             }
         }
+        // Each float also gets a label that does not depend on the order of the experiments.
+        let plots = self.floats.figures.iter().map(|named| {
+            if is_timeline(&named.figure) {
+                named.name.clone()
+            } else {
+                slug(&named.figure.name)
+            }
+        });
+        let plots: Vec<String> = plots.collect();
+        let tables: Vec<String> = self
+            .floats
+            .tables
+            .iter()
+            .map(|table| table.name.clone())
+            .collect();
         self.floats.claim_labels(labels, self.name);
+        self.floats.add_aliases(labels, &plots, &tables, self.name);
     }
 
-    /// Returns the first finding with its caveats, and the set-up. It is read without the subsection.
-    pub(in crate::report::paper) fn result(&self) -> String {
-        let finding = self.findings.first();
-        let finding = finding.map_or(NO_FINDING.to_owned(), Finding::text);
-        present([Some(finding), Design::new(self.context()).set_up]).join(" ")
+    /// Returns the first `count` findings with their caveats, and the set-up. The text is read without
+    /// the subsection.
+    pub(in crate::report::paper) fn result(&self, count: usize) -> String {
+        let set_up = Design::new(self.context()).set_up;
+        present([Some(self.findings_text(count)), set_up]).join(" ")
+    }
+
+    fn findings_text(&self, count: usize) -> String {
+        match &self.findings[..count.min(self.findings.len())] {
+            [] => NO_FINDING.to_owned(),
+            findings => finding::paragraph(findings),
+        }
+    }
+
+    /// Returns the name of the author's file with the discussion.
+    pub(in crate::report::paper) fn discussion_file(&self) -> String {
+        format!("{DISCUSSION_PREFIX}{}.tex", self.name)
     }
 
     /// Returns the caveats of the table of results.
@@ -136,7 +173,7 @@ impl Experiment<'_> {
 
     /// Returns the name of the generated file, without its extension.
     pub(in crate::report::paper) fn file(&self) -> String {
-        format!("experiment-{}", self.name)
+        format!("{FILE_PREFIX}{}", self.name)
     }
 
     pub(in crate::report::paper) fn input(&self) -> String {
@@ -147,16 +184,25 @@ impl Experiment<'_> {
         format!("\\ref{{sec:{}}}", self.file())
     }
 
+    /// Says so if configurations lack their timeline, because only some runs keep their seconds.
+    fn missing_timelines(&self) -> String {
+        let groups = sweep::groups(self.context());
+        let with_faults = groups.iter().filter(|group| group.has_faults()).count();
+        let figures = self.floats.figures.iter();
+        let drawn = figures.filter(|named| is_timeline(&named.figure)).count();
+        text_if(
+            (1..with_faults).contains(&drawn),
+            format!(" The timelines show {drawn} of the {with_faults} configurations with faults."),
+        )
+    }
+
     /// Returns the subsection. It appears once, however often it is input.
     pub(in crate::report::paper) fn latex(&self) -> String {
         let context = self.context();
         let file = self.file();
         let mut design = Design::new(context).sentences();
         design.push(directories_sentence(context.data, None));
-        let mut findings = finding::paragraph(&self.findings);
-        if findings.is_empty() {
-            NO_FINDING.clone_into(&mut findings);
-        }
+        let findings = self.findings_text(usize::MAX);
         [
             format!("\\ifcsname {file}\\endcsname\\expandafter\\endinput\\fi\n"),
             format!("\\expandafter\\gdef\\csname {file}\\endcsname{{}}\n"),
@@ -164,11 +210,11 @@ impl Experiment<'_> {
             format!("\\label{{sec:{file}}}\n"),
             paragraph(&Text::plain(design.join(" "))),
             paragraph(&Text::plain(findings)).trim_end().to_owned(),
-            self.floats.references() + "\n",
+            self.floats.references() + &self.missing_timelines() + "\n",
             self.floats.caveats() + "\n",
             self.floats.figures_latex(),
             self.floats.tables_latex(),
-            discussion(self.name),
+            discussion(&self.discussion_file()),
         ]
         .concat()
     }
@@ -176,10 +222,10 @@ impl Experiment<'_> {
 
 /// Inputs the author's discussion, or asks for it. This file is replaced, so it must have no gap to
 /// fill.
-fn discussion(name: &str) -> String {
+fn discussion(file: &str) -> String {
     format!(
-        "\n\\IfFileExists{{discussion-{name}.tex}}{{\\input{{discussion-{name}.tex}}}}{{\\par\\medskip\\noindent\n\
+        "\n\\ifdefined\\placefloats\\placefloats\\fi\n\\IfFileExists{{{file}}}{{\\input{{{file}}}}}{{\\par\\medskip\\noindent\n\
          \\fbox{{\\parbox{{\\dimexpr\\linewidth-2\\fboxsep-2\\fboxrule}}{{\\raggedright\\textbf{{To be written: Discussion.}}\n\
-         Explain this result in the file \\texttt{{discussion-{name}.tex}}, beside \\texttt{{main.tex}}.}}}}\\par\\medskip}}\n"
+         Explain this result in the file \\texttt{{{file}}}, beside \\texttt{{main.tex}}.}}}}\\par\\medskip}}\n"
     )
 }

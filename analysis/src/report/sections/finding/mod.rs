@@ -13,11 +13,14 @@ use super::results::{capacity, elections, latency};
 use crate::groups::group::Group;
 use crate::groups::measurement::Measurement;
 use crate::groups::metric::{Metric, PooledValue};
-use crate::lists::{capitalized, distinct, join_non_empty, listed, present, text_if};
-use crate::report::document::{Cell, doubts};
+use crate::lists::{capitalized, distinct, join_non_empty, listed, present, text_if, up_to};
+use crate::report::document::{Cell, Doubt, doubts};
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, excluded_runs_note};
 use crate::report::wording::effects::change::MetricChange;
+
+/// The most configurations that a caveat names.
+const MAX_NAMED: usize = 3;
 
 /// One result of an experiment.
 pub(crate) struct Finding {
@@ -80,7 +83,31 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Finding> {
     if all.is_empty() {
         all.extend(readings::load(context));
     }
+    let lacks_results = |group: &&Group<'_>| {
+        let metric = group.leading_metric();
+        group.included_runs.is_empty() && group.with_usable_invalid_runs(metric).is_none()
+    };
+    let (failed, measured): (Vec<_>, Vec<_>) =
+        sweep::groups(context).into_iter().partition(lacks_results);
+    let subject = &context.data.subject;
+    if let Some(first) = all.first_mut() {
+        if subject.is_program() && !measured.iter().any(|group| context.is_subject(group)) {
+            // ⚠ Another system's result must not read as that of a user's program.
+            let sentence = format!("The program {} has no valid run.", subject.name());
+            return vec![Finding::from_answer(first.anchor, sentence, Vec::new())];
+        }
+        first.caveats.extend(missing_results(context, &failed));
+    }
     all
+}
+
+/// Names the configurations without a valid run. The end at which a sweep broke down may be its result.
+fn missing_results(context: &Context<'_>, failed: &[&Group<'_>]) -> Option<String> {
+    let labels = failed
+        .iter()
+        .map(|group| sweep::label(context, &[group], None));
+    let labels = up_to(MAX_NAMED, labels.collect());
+    (!labels.is_empty()).then(|| format!("There is no valid run with {labels}."))
 }
 
 /// Returns the findings that the answers of a report do not state.
@@ -110,7 +137,11 @@ fn delivery_latency(context: &Context<'_>) -> Option<Finding> {
 
 /// Gives the reasons why the tables mark the values of the `quoted` configurations.
 pub(super) fn marks(quoted: &[&Group<'_>]) -> Vec<String> {
-    let mut sentences = doubts::sentences(&cells::doubts(quoted));
+    marks_with(quoted, &cells::doubts(quoted))
+}
+
+fn marks_with(quoted: &[&Group<'_>], doubts: &[Doubt]) -> Vec<String> {
+    let mut sentences = doubts::sentences(doubts);
     let mut incomplete = quoted.to_vec();
     incomplete.retain(|group| cells::has_many_excluded(group));
     sentences.extend(excluded_runs_note(&incomplete).map(|note| note.unmarked().content()));

@@ -2,9 +2,11 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::{Content, Finding, Reading, marks};
+use super::{Content, Finding, Reading, marks_with};
+use crate::groups::distortion::Distortion;
 use crate::groups::faults::{any_lost_quorum, has_unknown_outage};
 use crate::groups::group::Group;
+use crate::groups::key::Key;
 use crate::groups::metric::{Metric, PooledValue};
 use crate::input::op::ALL;
 use crate::input::run::Run;
@@ -12,7 +14,7 @@ use crate::lists::{listed, present, span, text_if};
 use crate::number::sig3;
 use crate::report::sections::results::{failover, sweep};
 use crate::report::wording::context::Context;
-use crate::report::wording::{cpu_limit, election_timeouts, fault_times, phrases};
+use crate::report::wording::{cells, cpu_limit, election_timeouts, fault_times, phrases};
 
 /// A sentence has the values of this many configurations. Of more, it has the two extremes.
 const MAX_READINGS: usize = 6;
@@ -24,7 +26,17 @@ pub(super) fn recovery(context: &Context<'_>) -> Option<Finding> {
     let mut groups = measured_groups(context);
     groups.retain(|group| group.has_faults());
     let metrics = [Metric::Outage, Metric::CatchUp, Metric::JoinTime];
-    let by_metric = readings(context, &groups, &metrics)?;
+    let mut by_metric = readings(context, &groups, &metrics)?;
+    let faults = common_faults(&groups);
+    // Beside its control, a configuration needs no other name than its faults.
+    if faults.is_some()
+        && groups.len() == 1
+        && Key::varying(&sweep::groups(context)) == [Key::Of(Setting::Fault)]
+    {
+        for reading in by_metric.iter_mut().flatten() {
+            reading.label.clear();
+        }
+    }
     let mut with_outage = groups.clone();
     with_outage.retain(|group| group.has(Metric::Outage));
 
@@ -42,10 +54,7 @@ pub(super) fn recovery(context: &Context<'_>) -> Option<Finding> {
         } else {
             "failover"
         },
-        content: Content::Readings {
-            faults: common_faults(&groups),
-            by_metric,
-        },
+        content: Content::Readings { faults, by_metric },
         caveats,
     })
 }
@@ -122,7 +131,10 @@ fn caveats(groups: &[&Group<'_>]) -> Vec<String> {
     if let Some(trials) = fewest.and_then(phrases::few_trials) {
         caveats.push(format!("A value from {trials} has no CI."));
     }
-    caveats.extend(marks(groups));
+    let mut doubts = cells::doubts(groups);
+    // The finding on faults has a whole sentence on that.
+    doubts.retain(|doubt| doubt.distortion != Distortion::LostQuorum);
+    caveats.extend(marks_with(groups, &doubts));
     caveats
 }
 

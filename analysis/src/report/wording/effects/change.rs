@@ -75,7 +75,7 @@ impl MetricChange {
             sig3(values.after),
             values.unit
         );
-        let size = size + &text_if(values.differ_from_ratio, " per trial");
+        let size = size + &text_if(values.differ_from_ratio, " from per-trial values");
         match self.verdict {
             Verdict::Significant | Verdict::Untested => {
                 format!("{verb} {metric} {span} ({size}, {interval})")
@@ -97,7 +97,7 @@ impl MetricChange {
     }
 
     /// For example `−31 %` and `95 % CI −35 to −27 %`. A narrow CI gets further decimals, so that
-    /// its ends differ.
+    /// its ends differ from the estimate.
     fn size_and_interval(&self) -> [String; 2] {
         let unit = if self.is_factor() { "×" } else { " %" };
         let Some(range) = self.ratio.interval else {
@@ -105,10 +105,13 @@ impl MetricChange {
             return [size, "too few trials for a CI".to_owned()];
         };
         let ends = |decimals| [range.low, range.high].map(|end| self.number(end, decimals));
+        let are_distinct = |decimals: &Option<i32>| {
+            let size = self.number(self.ratio.value, *decimals);
+            // An end that is rounded to the estimate would hide one side of the CI.
+            ends(*decimals).iter().all(|end| *end != size)
+        };
         let mut precisions = [None, Some(1), Some(2)].into_iter();
-        let decimals = precisions
-            .find(|decimals| ends(*decimals)[0] != ends(*decimals)[1])
-            .flatten();
+        let decimals = precisions.find(are_distinct).flatten();
         let interval = if decimals.is_none() && !self.is_factor() {
             range.as_changes()
         } else {

@@ -17,8 +17,11 @@ use crate::report::sections::finding::{Content, Finding, Reading, Step, marks};
 use crate::report::wording::context::Context;
 use crate::report::wording::effects::change::MetricChange;
 use crate::report::wording::effects::{self, Comparison, Verdict};
-use crate::report::wording::{cpu_limit, election_timeouts, english, varied};
+use crate::report::wording::{cpu_limit, election_timeouts, english, steal, varied};
 use crate::stats::Better;
+
+/// A finding has the p99 latency if that grows this many times as much as the p50.
+const MIN_TAIL_FACTOR: f64 = 2.0;
 
 /// The effects of one setting, as the table of effects has them.
 struct Effects<'c> {
@@ -54,7 +57,9 @@ pub(crate) fn end_to_end(context: &Context<'_>, setting: Setting) -> Option<Find
     let has_latency =
         leading.metric == Metric::AchievedPerS && !ends.iter().any(|end| end.is_overloaded());
     let latency = effects.compare(ends, Metric::P50).filter(|_| has_latency);
-    let compared = present([Some(leading), latency.as_ref()]);
+    let median = latency.as_ref().unwrap_or(leading);
+    let tail = effects.growing_tail(median);
+    let compared = present([Some(leading), latency.as_ref(), tail.as_ref()]);
 
     let mut step = effects.step(&compared);
     if !candidates.iter().all(|effect| effect.lies_on(curve)) {
@@ -71,8 +76,9 @@ pub(crate) fn end_to_end(context: &Context<'_>, setting: Setting) -> Option<Find
     });
     step.saturation = effects.saturation(curve);
     let mut finding = effects.finding(step, &compared, best);
-    if setting == Setting::Rate {
-        finding.caveats.extend(saturation::gap_sentence(curve));
+    if tail.is_some() {
+        let steal = steal::of_groups(&ends);
+        finding.caveats.extend(steal.map(|note| note + "."));
     }
     Some(finding)
 }
@@ -134,9 +140,14 @@ impl<'c> Effects<'c> {
     /// of an open loop.
     fn candidates(&self) -> Vec<&Effect<'c>> {
         let mut candidates: Vec<&Effect<'c>> = self.all.iter().collect();
-        prefer(&mut candidates, |effect| {
+        let has_subject = |effect: &&Effect<'c>| {
             self.context.is_subject(effect.baseline) || self.context.is_subject(effect.changed)
-        });
+        };
+        // ⚠ Another system's result must not stand in for that of a user's program.
+        if self.context.data.subject.is_program() {
+            candidates.retain(has_subject);
+        }
+        prefer(&mut candidates, has_subject);
         prefer(&mut candidates, |effect| {
             effect.metric != Metric::AchievedPerS || !effect.baseline.is_open()
         });
@@ -178,6 +189,19 @@ impl<'c> Effects<'c> {
             })
         };
         (is_beaten(step.baseline) && is_beaten(step.changed)).then_some(best)
+    }
+
+    /// Returns the effect on the p99 latency, if the effect on the `median` would hide it.
+    fn growing_tail(&self, median: &Effect<'c>) -> Option<Effect<'c>> {
+        let sides = [median.baseline, median.changed];
+        let is_sparse = |side: &&Group<'_>| side.measure(ALL, Metric::P99).has_few_samples;
+        if median.metric != Metric::P50 || sides.iter().any(is_sparse) {
+            return None;
+        }
+        let tail = self.compare(sides, Metric::P99)?;
+        let change = self.change(&tail);
+        let threshold = MIN_TAIL_FACTOR * self.change(median).ratio.value.max(1.0);
+        (change.verdict == Verdict::Significant && change.ratio.value >= threshold).then_some(tail)
     }
 
     /// Says where the open loops of a curve fall behind their offered rate.
