@@ -45,7 +45,7 @@ pub(super) struct Input<'a> {
 
 impl Input<'_> {
     /// Returns the directory in which `find-max` wrote a search, if the user named that.
-    fn search_directory<'s>(self, source: &'s Source) -> Option<&'s Path> {
+    fn search_directory(self, source: &Source) -> Option<&Path> {
         let parent = source.path.parent()?;
         let is_named = self.paths.iter().any(|path| path == parent);
         (source.is_search() && is_named).then_some(parent)
