@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use telegraft_analysis::report;
-use telegraft_formats::results::{LatencyUs, ResultDir, RunRow};
+use telegraft_formats::results::{LatencyUs, ResultDir, RunRow, latency_histogram};
 
 use super::experiments::{Edit, plain, results};
 use super::subject::paper;
 use crate::committed;
-use crate::fixtures::{Variant, steady_sweep};
+use crate::fixtures::{Variant, sweep_with};
 
 /// The 97.5th percentile of Student's t distribution with 2 degrees of freedom.
 const T_OF_THREE_TRIALS: f64 = 4.303;
@@ -141,22 +141,22 @@ fn a_peak_within_the_noise_is_not_named_and_a_wide_ci_is_inconclusive() {
 
 #[test]
 fn a_tail_that_grows_much_more_than_the_median_is_stated() {
-    for (median_us, has_tail) in [(1_000.0, true), (30_000.0, false)] {
+    for (median_us, has_tail) in [(1_100.0, true), (30_000.0, false)] {
         let dir = tempfile::tempdir().unwrap();
-        let variants = [(1, 1_000.0, 1_500), (8, median_us, 45_000)].map(
-            |(clients, median_us, p99_us)| -> Variant {
-                Box::new(move |row| {
-                    set_clients(row, clients, [900; 3], [median_us; 3]);
-                    row.response_p99_us = LatencyUs::Known(p99_us);
-                })
-            },
-        );
-        steady_sweep(dir.path(), 3, &variants);
-        // Without histograms, the percentiles are those of `runs.csv`.
-        std::fs::remove_dir_all(dir.path().join("latency")).unwrap();
+        let variants = [(1, 1_000.0), (8, median_us)].map(|(clients, median_us)| -> Variant {
+            Box::new(move |row| set_clients(row, clients, [900; 3], [median_us; 3]))
+        });
+        sweep_with(dir.path(), 3, &variants, |median_us, count| {
+            // The slowest 5 % take 2 ms with 1 client, and 60 ms with 8.
+            let tail_us = if median_us == 1_000 { 2_000 } else { 60_000 };
+            let mut histogram = latency_histogram();
+            histogram.record_n(median_us, count - count / 20).unwrap();
+            histogram.record_n(tail_us, count / 20).unwrap();
+            histogram
+        });
         let text = plain(&paper(&[dir.path().to_owned()])["abstract.tex"]);
         assert!(text.contains("Going from"), "{text}");
-        let tail = "raises p99 latency from 1.50 to 45.0 ms (30×";
+        let tail = "raises p99 latency from 2.00 to 60.0 ms (30×";
         assert_eq!(text.contains(tail), has_tail, "{text}");
     }
 }
