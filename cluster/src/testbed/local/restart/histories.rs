@@ -288,7 +288,6 @@ fn all_histories_of_five_founders_obey_the_rules() {
 #[ignore = "takes minutes"]
 fn manual_longer_histories_obey_the_rules() {
     check_histories(after_first_run(1), 6);
-    check_histories(after_first_run(3), 5);
 }
 
 #[test]

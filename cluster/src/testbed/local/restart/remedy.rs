@@ -50,7 +50,7 @@ fn find(
         return None;
     }
     let mut recovered = None;
-    if decide(listing, &after).is_none() {
+    if !starts_newest_log(listing, &after) {
         let (survivor, number) = newest_survivor(cluster, recoverable)?;
         kept = [(survivor, number)].into();
         recovered = Some(survivor);
@@ -63,6 +63,15 @@ fn find(
         kept,
         moved_away,
         recovered,
+    })
+}
+
+/// Whether a start succeeds, and does not pass over the newest log of these `directories`.
+fn starts_newest_log(listing: &Listing, directories: &Directories) -> bool {
+    let newest = directories.values().filter_map(last_entry).max();
+    decide(listing, directories).is_some_and(|plan| {
+        let mut started = plan.started.iter().filter_map(|id| directories.get(id));
+        started.any(|directory| last_entry(directory) == newest)
     })
 }
 
