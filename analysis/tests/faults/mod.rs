@@ -384,7 +384,7 @@ fn an_outage_without_a_quorum_is_not_compared_and_is_marked_in_the_abstract() {
         let effects = json(dir.path())["effects"].to_string();
         assert_eq!(effects.contains("failover_ms"), has_quorum, "{effects}");
         let text = paper(dir.path())("abstract");
-        assert_eq!(text.contains("Lost quorum"), !has_quorum, "{text}");
+        assert_eq!(text.contains("no write succeeds"), has_quorum, "{text}");
         let costs = &json(dir.path())["tables"]["replica-costs"]["rows"][0];
         assert_eq!(costs.get("replicas_5").unwrap().is_string(), has_quorum);
         assert_eq!(text.contains("loss of quorum"), !has_quorum, "{text}");

@@ -154,8 +154,8 @@ fn the_paper_of_searches_is_about_their_highest_rates_and_not_their_probes() {
         assert!(text.contains(rate), "{text}");
     }
     assert!(!text.contains("varies") && !text.contains("p50"), "{text}");
-    assert!(generated("speed-table").contains("\\label{tab:capacity"));
-    assert!(generated("speed-figure").contains("ighest"));
+    assert!(generated("subsections").contains("\\label{tab:capacity"));
+    assert!(generated("subsections").contains("speed.pdf}\n\\caption{Highest"));
 }
 
 #[test]
