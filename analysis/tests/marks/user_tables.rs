@@ -53,6 +53,15 @@ fn saved_plot(query: &Query) -> String {
 }
 
 #[test]
+fn an_error_fraction_keeps_its_released_key() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("mine.csv");
+    write_runs(&path, "error_fraction", "0 0.004 0.23");
+    let rows = table(&query(&path), "", "", "error_fraction");
+    assert_eq!(rows[2]["other_error_fraction"], 0.23);
+}
+
+#[test]
 fn a_swept_failure_fraction_marks_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("mine.csv");

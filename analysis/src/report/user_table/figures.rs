@@ -105,10 +105,11 @@ pub(super) fn plain_units(symbol: &'static str) -> Units {
     Units::only(Unit::new(symbol, "", 1.0))
 }
 
-/// Returns the errors and successes.
+/// Returns the errors and successes, except those among the [`other_measures`].
 pub(super) fn outcome_measures(table: &RunTable) -> Vec<Measure<'_>> {
     let outcomes = columns(table, Meaning::is_outcome).into_iter();
     outcomes
+        .filter(|column| !column.is_listed_as_other_metric())
         .map(|column| measure_from_header(column, "outcome"))
         .collect()
 }
@@ -118,7 +119,7 @@ pub(super) fn other_measures(table: &RunTable) -> Vec<Measure<'_>> {
     let others = table
         .columns
         .iter()
-        .filter(|column| column.is_other_metric());
+        .filter(|column| column.is_other_metric() || column.is_listed_as_other_metric());
     others
         .map(|column| measure_from_header(column, "other"))
         .collect()

@@ -263,6 +263,15 @@ impl Column {
         is_unassigned && self.varies() && !self.has_text() && !is_index && !is_timestamp
     }
 
+    /// Whether a column of errors has the key and the position of an unknown metric in a report.
+    /// ⚠ Up to version 0.1.6, `error_fraction` and its like were unknown, and scripts use those keys.
+    pub fn is_listed_as_other_metric(&self) -> bool {
+        self.meaning == Meaning::Errors
+            && self.basis == Basis::ByName
+            && self.varies()
+            && self.words().is_failure_share()
+    }
+
     /// Whether no number has a fraction.
     pub fn is_whole(&self) -> bool {
         let mut numbers = self.numbers.iter().flatten();

@@ -247,7 +247,12 @@ impl Words {
 
     /// Whether the name is that of a share, such as `error_rate`, and not of a count or a flag.
     pub(super) fn is_share(&self) -> bool {
-        self.has(RATIO_WORDS) || list_contains(FAILURE_SHARES, &self.0.join("_"))
+        self.has(RATIO_WORDS) || self.is_failure_share()
+    }
+
+    /// Whether the whole name is one of the `FAILURE_SHARES`.
+    pub(super) fn is_failure_share(&self) -> bool {
+        list_contains(FAILURE_SHARES, &self.0.join("_"))
     }
 
     /// Whether a word suggests a setting.
