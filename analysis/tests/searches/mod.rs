@@ -289,6 +289,21 @@ fn each_output_gives_the_lowest_failing_rates_and_the_number_of_estimates() {
 }
 
 #[test]
+fn a_small_plot_keeps_the_slo_longer_than_the_precision() {
+    let dir = tempfile::tempdir().unwrap();
+    probes(dir.path(), &THREE_SEARCHES);
+    let layout = PlotLayout {
+        x: "replicas".to_owned(),
+        y: vec!["max-rate".to_owned()],
+        size: Some("6x4cm".parse().unwrap()),
+        ..PlotLayout::default()
+    };
+    let text = texts(&query(dir.path()), &layout).join(" ");
+    assert!(text.contains("SLO: "), "{text}");
+    assert!(!text.contains("lowest failing rate"), "{text}");
+}
+
+#[test]
 fn a_rate_is_marked_if_its_probe_had_too_few_samples_for_the_slo() {
     // A probe has 9 sends and 1 read for each op/s.
     for (rate, slo, lack) in [

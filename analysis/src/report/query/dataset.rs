@@ -340,6 +340,8 @@ pub(crate) struct Annotations {
     pub(crate) marked_lines: Vec<usize>,
     /// What a plot without caption and notes must say in its subtitle, besides the description.
     pub(crate) essentials: Vec<String>,
+    /// The precision of values without error bars. A small plot leaves it to the notes.
+    pub(crate) precision: Vec<String>,
     pub(crate) set_up: SetUp,
     /// Names the dimensions of a plot's legend, if its entries do not explain themselves.
     pub(crate) legend_title: Option<String>,

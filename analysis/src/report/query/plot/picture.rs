@@ -99,10 +99,12 @@ impl<'a> Picture<'a> {
         let mut messages = selection.warnings();
         let notes = [doubts::notes(&annotations.doubts), annotations.notes].concat();
         messages.extend(notes.iter().map(Text::terminal));
-        let set_up = annotations.set_up;
+        let mut set_up = annotations.set_up;
+        let has_description = !set_up.description.is_empty() || !annotations.precision.is_empty();
+        set_up.remarks.extend(annotations.precision);
         messages.extend(set_up.cpu_limit.map(CpuLimitNote::sentence));
         let essentials = annotations.essentials.join("; ");
-        let described_subtitles = if layout.subtitle.is_none() && !set_up.description.is_empty() {
+        let described_subtitles = if layout.subtitle.is_none() && has_description {
             described_subtitles(&set_up, annotations.operation.as_ref(), &essentials)
         } else {
             Vec::new()

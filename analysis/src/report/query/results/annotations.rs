@@ -38,6 +38,7 @@ impl Results<'_> {
 
         let mut notes = Vec::new();
         let mut essentials = Vec::new();
+        let mut precision = Vec::new();
         let trials_caption = if has_runs {
             notes.extend(invalid_note(&excluded));
             trials::in_caption(&groups)
@@ -48,7 +49,7 @@ impl Results<'_> {
                 .collect();
             let slos = distinct(all.iter().map(|search| search.slo())).join(", or ");
             essentials.push(format!("SLO: {slos}"));
-            essentials.extend(searches::in_plot(&all));
+            precision = searches::in_plot(&all);
             notes.extend(searches::notes(&all).into_iter().map(Text::plain));
             let estimates =
                 searches::estimates(&all).map(|count| format!(" {}.", capitalized(&count)));
@@ -91,6 +92,7 @@ impl Results<'_> {
         }
         Annotations {
             essentials,
+            precision,
             trials: trials_caption,
             conditions: machine::describe(self.context.data, described_runs),
             notes,
