@@ -58,6 +58,26 @@ fn results(suite: &'static str, fault: &str, configurations: &[Configuration]) -
 }
 
 #[test]
+fn the_finding_on_several_faults_says_that_it_has_the_longest_outage() {
+    let dir = results("mine", "kill", &[(System::Telegraft, 5, &[700, 800, 900])]);
+    assert!(paper(dir.path())("abstract").contains("the write outage is 800"));
+    let second_kills: Vec<EventRow> = (1..=3)
+        .map(|trial| EventRow {
+            schema_version: 1,
+            run_id: format!("variant-0-t{trial}"),
+            at_s: 6.0,
+            event: "kill".into(),
+            replica: 2,
+            detail: "leader".to_owned(),
+        })
+        .collect();
+    let results = ResultDir::open(dir.path()).unwrap();
+    results.append_events(&second_kills).unwrap();
+    let text = paper(dir.path())("abstract");
+    assert!(text.contains("the longest write outage is 800"), "{text}");
+}
+
+#[test]
 fn a_range_of_means_is_called_so_and_the_paper_cites_outages() {
     let sizes: [Configuration; 2] = [
         (System::Telegraft, 3, &[700, 800, 960]),

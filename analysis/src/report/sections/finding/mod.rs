@@ -61,6 +61,8 @@ pub(super) struct Step {
 pub(super) struct Reading {
     pub(super) metric: Metric,
     pub(super) measured: Measurement,
+    /// Whether a trial had several faults, and counts with the longest of their times.
+    pub(super) is_longest: bool,
     /// Tells the configuration from the others. May be empty.
     pub(super) label: String,
 }
@@ -208,7 +210,11 @@ fn clause(readings: &[Reading]) -> String {
         return "writes continue without an outage".to_owned();
     }
     let values = listed(readings.iter().map(Reading::phrase), "and");
-    format!("the {} is {values}", readings[0].metric.header())
+    let longest = text_if(
+        readings.iter().any(|reading| reading.is_longest),
+        "longest ",
+    );
+    format!("the {longest}{} is {values}", readings[0].metric.header())
 }
 
 impl Reading {

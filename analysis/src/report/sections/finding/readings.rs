@@ -19,14 +19,15 @@ use crate::report::wording::{cells, cpu_limit, election_timeouts, fault_times, p
 /// A sentence has the values of this many configurations. Of more, it has the two extremes.
 const MAX_READINGS: usize = 6;
 
+const RECOVERY_TIMES: [Metric; 3] = [Metric::Outage, Metric::CatchUp, Metric::JoinTime];
+
 const EXTREMES: &str = "These are the lowest and the highest values; the tables have all.";
 
 /// Gives the outage, the catch-up time and the join time of each configuration with faults.
 pub(super) fn recovery(context: &Context<'_>) -> Option<Finding> {
     let mut groups = measured_groups(context);
     groups.retain(|group| group.has_faults());
-    let metrics = [Metric::Outage, Metric::CatchUp, Metric::JoinTime];
-    let mut by_metric = readings(context, &groups, &metrics)?;
+    let mut by_metric = readings(context, &groups, &RECOVERY_TIMES)?;
     let faults = common_faults(&groups);
     // Beside its control, a configuration needs no other name than its faults.
     if faults.is_some()
@@ -112,6 +113,7 @@ fn reading(context: &Context<'_>, group: &Group<'_>, metric: Metric) -> Reading 
     Reading {
         metric,
         measured,
+        is_longest: RECOVERY_TIMES.contains(&metric) && failover::has_several_faults(group),
         label: sweep::label(context, &[group], None),
     }
 }

@@ -127,7 +127,7 @@ pub(crate) fn faults(group: &Group<'_>) -> String {
 }
 
 /// Several faults may cause several outages, and a trial counts with its longest.
-fn has_several_faults(group: &Group<'_>) -> bool {
+pub(crate) fn has_several_faults(group: &Group<'_>) -> bool {
     group
         .included_runs
         .iter()
