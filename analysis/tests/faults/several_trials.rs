@@ -58,9 +58,10 @@ fn results(suite: &'static str, fault: &str, configurations: &[Configuration]) -
 }
 
 #[test]
-fn the_finding_on_several_faults_says_that_it_has_the_longest_outage() {
+fn the_finding_on_several_faults_says_that_each_trial_counts_with_its_longest_outage() {
+    let note = "A trial with several faults counts with its longest time.";
     let dir = results("mine", "kill", &[(System::Telegraft, 5, &[700, 800, 900])]);
-    assert!(paper(dir.path())("abstract").contains("the write outage is 800"));
+    assert!(!paper(dir.path())("abstract").contains(note));
     let second_kills: Vec<EventRow> = (1..=3)
         .map(|trial| EventRow {
             schema_version: 1,
@@ -74,7 +75,8 @@ fn the_finding_on_several_faults_says_that_it_has_the_longest_outage() {
     let results = ResultDir::open(dir.path()).unwrap();
     results.append_events(&second_kills).unwrap();
     let text = paper(dir.path())("abstract");
-    assert!(text.contains("the longest write outage is 800"), "{text}");
+    assert!(text.contains("the write outage is 800"), "{text}");
+    assert!(text.contains(note), "{text}");
 }
 
 #[test]

@@ -238,7 +238,7 @@ fn built_in_suites_without_a_conclusion_state_their_own_metric() {
     for (suite, expected) in [
         ("elections", "The median election takes "),
         ("delivery", "delivery latency ranges from "),
-        ("growth", "he longest join time is "),
+        ("growth", "he join time is "),
     ] {
         for text in &texts(&committed(suite))[..3] {
             assert!(text.contains(expected), "{expected} in {text}");

@@ -61,8 +61,6 @@ pub(super) struct Step {
 pub(super) struct Reading {
     pub(super) metric: Metric,
     pub(super) measured: Measurement,
-    /// Whether a trial had several faults, and counts with the longest of their times.
-    pub(super) is_longest: bool,
     /// Tells the configuration from the others. May be empty.
     pub(super) label: String,
 }
@@ -210,11 +208,7 @@ fn clause(readings: &[Reading]) -> String {
         return "writes continue without an outage".to_owned();
     }
     let values = listed(readings.iter().map(Reading::phrase), "and");
-    let longest = text_if(
-        readings.iter().any(|reading| reading.is_longest),
-        "longest ",
-    );
-    format!("the {longest}{} is {values}", readings[0].metric.header())
+    format!("the {} is {values}", readings[0].metric.header())
 }
 
 impl Reading {

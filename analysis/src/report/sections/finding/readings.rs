@@ -19,7 +19,7 @@ use crate::report::wording::{cells, cpu_limit, election_timeouts, fault_times, p
 /// A sentence has the values of this many configurations. Of more, it has the two extremes.
 const MAX_READINGS: usize = 6;
 
-const RECOVERY_TIMES: [Metric; 3] = [Metric::Outage, Metric::CatchUp, Metric::JoinTime];
+const SEVERAL_FAULTS: &str = "A trial with several faults counts with its longest time.";
 
 const EXTREMES: &str = "These are the lowest and the highest values; the tables have all.";
 
@@ -27,7 +27,8 @@ const EXTREMES: &str = "These are the lowest and the highest values; the tables 
 pub(super) fn recovery(context: &Context<'_>) -> Option<Finding> {
     let mut groups = measured_groups(context);
     groups.retain(|group| group.has_faults());
-    let mut by_metric = readings(context, &groups, &RECOVERY_TIMES)?;
+    let metrics = [Metric::Outage, Metric::CatchUp, Metric::JoinTime];
+    let mut by_metric = readings(context, &groups, &metrics)?;
     let faults = common_faults(&groups);
     // Beside its control, a configuration needs no other name than its faults.
     if faults.is_some()
@@ -42,6 +43,9 @@ pub(super) fn recovery(context: &Context<'_>) -> Option<Finding> {
     with_outage.retain(|group| group.has(Metric::Outage));
 
     let mut caveats = caveats(&groups);
+    if groups.iter().copied().any(failover::has_several_faults) {
+        caveats.push(SEVERAL_FAULTS.to_owned());
+    }
     caveats.extend(failover::lost_quorum_for_abstract(context));
     caveats.extend(unknown_outages(&groups));
     caveats.extend(early_leaders(context, &with_outage));
@@ -113,7 +117,6 @@ fn reading(context: &Context<'_>, group: &Group<'_>, metric: Metric) -> Reading 
     Reading {
         metric,
         measured,
-        is_longest: RECOVERY_TIMES.contains(&metric) && failover::has_several_faults(group),
         label: sweep::label(context, &[group], None),
     }
 }

@@ -72,7 +72,6 @@ pub(crate) fn end_to_end(context: &Context<'_>, setting: Setting) -> Option<Find
     step.best = best.map(|group| Reading {
         metric: leading.metric,
         measured: group.measure(ALL, leading.metric),
-        is_longest: false,
         label: effects.phrase(group),
     });
     step.saturation = effects.saturation(curve);
