@@ -83,7 +83,10 @@ async fn a_build_slower_than_the_baseline_is_a_regression() {
 
     let results = Results::open(out);
     let page = results.text("report.md");
-    assert!(page.contains("ops/s with the baseline build"), "{page}");
+    assert!(
+        page.contains("from the baseline build to the current build"),
+        "{page}"
+    );
     let [old, new] = ["baseline", "current"]
         .map(|build| results.row(&format!("telegraft-1-sends-build-{build}-t1"), "all"));
     assert!(old.system_version.is_some() && new.system_version.is_none());

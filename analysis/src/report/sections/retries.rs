@@ -164,6 +164,7 @@ fn is_intended(context: &Context<'_>, run: &Run) -> bool {
 fn has_warning(run: &Run) -> bool {
     run.was_interrupted()
         || run.line().has_unreachable_replica()
+        || run.line().has_full_disk()
         || has_unplanned_election(run)
         || file_limit_if_low(run).is_some()
 }
