@@ -198,7 +198,9 @@ impl Outputs {
     fn add_paper(&mut self, paper: &Path) {
         for (path, bytes) in crate::files(&paper.join("generated")) {
             let file = path.file_name().unwrap().display();
-            let text = String::from_utf8_lossy(&bytes).replace("$\\dagger$", "⚠");
+            let text = String::from_utf8_lossy(&bytes)
+                .replace("$\\dagger$", "⚠")
+                .replace("$\\rightarrow$", "→");
             let floats = text.split("\\caption{");
             let tables = floats.filter(|float| float.contains("\\begin{tabular"));
             for (nth, table) in tables.enumerate() {
