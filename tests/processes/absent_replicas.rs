@@ -12,7 +12,7 @@ use telegraft_cluster::local::{Extras, LocalCluster, LocalError, LocalOptions};
 use tempfile::TempDir;
 
 use crate::chat::{Chat, Sent};
-use crate::damage::{find, flip_a_bit};
+use crate::damage::{find, flip_a_bit, segments};
 use crate::harness::{BINARY, Slots, TIMEOUT, is_running, options, slot, until};
 use crate::launched::Launched;
 use crate::runs::{Ended, file, install, path_in, run};
@@ -122,8 +122,15 @@ impl Stored {
         run(&replace).await.exits_with(0);
         self.wait_until_removed(old).await;
         let key = self.chat.session().await.next_key();
-        let sent = self.chat.send(&key, "after the replacement").await;
-        self.sent.push(sent);
+        let text = "after the replacement";
+        self.sent.push(self.chat.send(&key, text).await);
+        // The majority may be the other voters, and a backup of the new replica needs the message.
+        let newest = (1..=9).rfind(|id| self.replica_dir(*id).exists());
+        let new = self.replica_dir(newest.expect("a replica has joined"));
+        until("the new replica has stored the message", async || {
+            log_has(&new, text).then_some(())
+        })
+        .await;
         stop(launched).await;
     }
 
@@ -211,6 +218,14 @@ impl Stored {
 fn urls(launched: &Launched) -> Vec<String> {
     let replicas = launched.replicas.iter();
     replicas.map(|replica| replica.url.clone()).collect()
+}
+
+fn log_has(replica_dir: &Path, text: &str) -> bool {
+    segments(replica_dir).into_iter().any(|segment| {
+        let bytes = fs::read(segment).expect("a segment");
+        let mut windows = bytes.windows(text.len());
+        windows.any(|window| window == text.as_bytes())
+    })
 }
 
 async fn stop(mut launched: Launched) {

@@ -10,7 +10,7 @@ use crate::chat::{Chat, Load, post};
 use crate::harness::{Cluster, options, until};
 
 /// The segments of a replica's log, oldest first.
-fn segments(data_dir: &Path) -> Vec<PathBuf> {
+pub(crate) fn segments(data_dir: &Path) -> Vec<PathBuf> {
     let log = fs::read_dir(data_dir.join("log")).expect("a log");
     let mut segments: Vec<PathBuf> = log.map(|entry| entry.expect("a file").path()).collect();
     segments.sort();
