@@ -136,13 +136,16 @@ fn the_page_has_the_columns_of_the_csv_files() {
     assert_eq!(names(&failures), FailureRow::columns());
     check_columns::<ProbeRow>(&[search]);
 
-    let page = read("docs/upgrade.md");
+    let page = read("docs/files.md");
+    let (_, old_results) = page
+        .split_once("\n## How old results are read\n")
+        .expect("the heading exists");
     for (file, column) in [
         ("runs.csv", RunRow::optional_columns()[0]),
         ("intervals.csv", IntervalRow::optional_columns()[0]),
     ] {
         let start = format!("| [`{file}`]");
-        let row = page.lines().find(|line| line.starts_with(&start));
+        let row = old_results.lines().find(|line| line.starts_with(&start));
         // The row names the first optional column before any other.
         let first_named = row.and_then(|row| row[start.len()..].split('`').nth(1));
         assert_eq!(first_named, Some(column), "{file}");
