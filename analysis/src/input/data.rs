@@ -11,6 +11,7 @@ use telegraft_formats::suite::{JobOptions, built_in_suites, percentiles_of};
 use telegraft_formats::workload::{Workload, counted};
 
 use crate::AnalysisError;
+use crate::input::arguments::NamedPaths;
 use crate::input::audit_row::AuditRow;
 use crate::input::run::Run;
 use crate::input::situations::Situation;
@@ -49,6 +50,8 @@ pub(crate) struct Data {
     pub(crate) program_data: Option<Box<Data>>,
     /// The first `runs.csv` that is not empty but has no readable run.
     pub(crate) unreadable: Option<Problem>,
+    /// The experiments that the user has named, with the canonical paths of their directories.
+    pub(crate) named: Vec<NamedPaths>,
 }
 
 /// One result directory.
@@ -57,6 +60,8 @@ pub(crate) struct Source {
     /// The directory's name, or its path if several directories have the same name.
     pub(crate) name: String,
     pub(crate) path: PathBuf,
+    /// Whether the user named a directory above it, and not the directory itself.
+    pub(crate) is_nested: bool,
     /// The text of `suite.toml`.
     pub(crate) suite: Option<String>,
     /// The options of the job in `suite.toml`.
@@ -129,6 +134,14 @@ impl Source {
         !self.probes.is_empty()
     }
 
+    /// Returns the directory in which `find-max` wrote this search, unless the user named the search
+    /// itself.
+    pub(crate) fn search_directory(&self) -> Option<&Path> {
+        self.path
+            .parent()
+            .filter(|_| self.is_search() && self.is_nested)
+    }
+
     /// Returns the nonce in `suite.toml`, which is above the first table.
     pub(crate) fn nonce(&self) -> Option<&str> {
         let lines = self.suite.as_ref()?.lines();
@@ -177,6 +190,7 @@ impl Data {
             subject: self.subject.clone(),
             program_data: self.program_data.clone(),
             unreadable: self.unreadable.clone(),
+            named: self.named.clone(),
         }
     }
 

@@ -35,7 +35,11 @@ impl Data {
         paths: &[PathBuf],
         choose_drawn: fn(&[&Run]) -> HashSet<usize>,
     ) -> Result<Data, AnalysisError> {
-        let (directories, problems) = directories(paths)?;
+        let Located {
+            directories,
+            nested,
+            problems,
+        } = locate_all(paths)?;
         let mut data = Data {
             problems,
             ..Data::default()
@@ -43,6 +47,9 @@ impl Data {
         let mut opened = Vec::new();
         for (path, name) in directories.iter().zip(names(&directories)) {
             opened.push(data.open(path, name)?);
+        }
+        for source in &mut data.sources {
+            source.is_nested = nested.contains(&source.path);
         }
         mark_missing_rows(&mut opened);
         let all_runs: Vec<&Run> = opened
@@ -172,28 +179,37 @@ impl Data {
     }
 }
 
-/// Returns the result directories at `paths`, each once, and what is ignored there.
-fn directories(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<Problem>), AnalysisError> {
-    let mut directories: Vec<PathBuf> = Vec::new();
-    let mut problems = Vec::new();
+/// The result directories at some paths.
+#[derive(Default)]
+struct Located {
+    /// Each directory once.
+    directories: Vec<PathBuf>,
+    /// Those that were found below a path.
+    nested: Vec<PathBuf>,
+    /// What is ignored.
+    problems: Vec<Problem>,
+}
+
+fn locate_all(paths: &[PathBuf]) -> Result<Located, AnalysisError> {
+    let mut located = Located::default();
     let mut known: BTreeSet<PathBuf> = BTreeSet::new();
     for path in paths {
-        let (found, ignored) = locate::results(path)?;
-        problems.extend(ignored);
-        for directory in found {
-            let canonical = directory
-                .canonicalize()
-                .unwrap_or_else(|_| directory.clone());
-            let is_new = known.insert(canonical);
-            if is_new {
-                directories.push(directory);
-            } else {
-                let reason = "it was given twice: the duplicate is ignored";
-                problems.push(Problem::of_file(directory.display(), reason));
+        let found = locate::results(path)?;
+        located.problems.extend(found.skipped);
+        for directory in found.directories {
+            let is_new = known.insert(locate::canonical(&directory));
+            if !is_new {
+                let problem = Problem::of_file(directory.display(), locate::GIVEN_TWICE);
+                located.problems.push(problem);
+                continue;
             }
+            if found.are_nested {
+                located.nested.push(directory.clone());
+            }
+            located.directories.push(directory);
         }
     }
-    Ok((directories, problems))
+    Ok(located)
 }
 
 /// Notes in each run which of its rows are missing.

@@ -33,26 +33,48 @@ const COMPANION_FILES: [&str; 7] = [
 /// The directories that reports and exports create.
 const GENERATED: [&str; 3] = ["tables", "plots", "hdr-percentiles"];
 
-/// Returns the results at `path`, and the directories there that are left out. Earlier reports are
-/// not a problem.
+/// The reason why the second mention of a result directory is ignored.
+pub(super) const GIVEN_TWICE: &str = "it was given twice: the duplicate is ignored";
+
+/// The results at a path.
+#[derive(Default)]
+pub(super) struct Found {
+    /// The result directories, or the file of runs.
+    pub(super) directories: Vec<PathBuf>,
+    /// Whether the `directories` are below the path.
+    pub(super) are_nested: bool,
+    /// The directories that are left out. Earlier reports are not a problem.
+    pub(super) skipped: Vec<Problem>,
+}
+
+/// Returns the results at `path`.
 ///
 /// # Errors
 /// The path does not exist, or has no results.
-pub(super) fn results(path: &Path) -> Result<(Vec<PathBuf>, Vec<Problem>), ResultsError> {
+pub(super) fn results(path: &Path) -> Result<Found, ResultsError> {
     let path = enclosing_results(path);
     if path.is_file() {
-        return Ok((vec![path.to_owned()], Vec::new()));
+        return Ok(Found {
+            directories: vec![path.to_owned()],
+            ..Found::default()
+        });
     }
     let children = subdirectories(path).map_err(io_failure("read", path))?;
-    let (mut nested_results, mut others): (Vec<_>, Vec<_>) =
-        children.into_iter().partition(|child| has_results(child));
+    let (mut nested_results, mut others): (Vec<_>, Vec<_>) = children
+        .into_iter()
+        .flat_map(with_searches_expanded)
+        .partition(|child| has_results(child));
     let nests_only_situations = nested_results
         .iter()
         .all(|child| has_only_situations(child));
     if has_results(path) || (has_companion_files(path) && nests_only_situations) {
         nested_results.retain(|child| !has_only_situations(child));
         let reason = "nested result directory: skipped; pass it as a separate argument";
-        return Ok((vec![path.to_owned()], skipped(nested_results, reason)));
+        return Ok(Found {
+            directories: vec![path.to_owned()],
+            are_nested: false,
+            skipped: skipped(nested_results, reason),
+        });
     }
     if nested_results.is_empty() {
         let files = COMPANION_FILES.join(", ");
@@ -62,10 +84,26 @@ pub(super) fn results(path: &Path) -> Result<(Vec<PathBuf>, Vec<Problem>), Resul
         return Err(unreadable(path, reason));
     }
     others.retain(|child| !is_report(child));
-    Ok((
-        nested_results,
-        skipped(others, "it has no runs.csv: skipped"),
-    ))
+    Ok(Found {
+        directories: nested_results,
+        are_nested: true,
+        skipped: skipped(others, "it has no runs.csv: skipped"),
+    })
+}
+
+/// Returns the directories in `path` if `find-max` wrote its searches there, and else `path` itself.
+fn with_searches_expanded(path: PathBuf) -> Vec<PathBuf> {
+    let children = subdirectories(&path).unwrap_or_default();
+    if !has_results(&path) && children.iter().any(|child| exists(child, ProbeRow::FILE)) {
+        children
+    } else {
+        vec![path]
+    }
+}
+
+/// Returns a path that is equal for all spellings of a directory.
+pub(super) fn canonical(path: &Path) -> PathBuf {
+    path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }
 
 fn skipped(paths: Vec<PathBuf>, reason: &str) -> Vec<Problem> {

@@ -14,6 +14,7 @@
 //! | `busy_disk.rs` | the runs whose fsyncs other programs slowed |
 //! | `leaders.rs` | a run's changes of leader |
 //! | `locate.rs` | which results a path stands for |
+//! | `arguments.rs` | the paths and the named experiments of a command line |
 //! | `criterion.rs` | criterion's directory, which is not part of the data |
 //! | `machine_and_build.rs` | which directories have an equal machine and build |
 //! | `data.rs` | the content of all directories |
@@ -25,7 +26,9 @@
 //! | `definition.rs`, `fault_schedule.rs` | the settings that come from `suite.toml`: `variant` and `fault` |
 //! | `subject.rs` | which system the findings are about, and its results alone |
 //! | `gather.rs` | reading all directories |
+//! | `experiments.rs` | which directories are one experiment |
 
+pub(crate) mod arguments;
 pub(crate) mod audit_row;
 pub(crate) mod busy_disk;
 pub(crate) mod cluster;
@@ -33,6 +36,7 @@ pub(crate) mod counter;
 pub(crate) mod criterion;
 pub(crate) mod data;
 pub(crate) mod definition;
+pub(crate) mod experiments;
 pub(crate) mod failed_requests;
 pub(crate) mod faults;
 pub(crate) mod hosts;

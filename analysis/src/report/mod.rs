@@ -44,6 +44,8 @@ use telegraft_formats::results::Percentile;
 
 use crate::AnalysisError;
 #[doc(hidden)]
+pub use crate::input::arguments::Arguments;
+#[doc(hidden)]
 pub use crate::input::criterion::is_criterion;
 use crate::input::data::Data;
 #[doc(hidden)]
@@ -115,7 +117,14 @@ pub fn draft(paths: &[PathBuf]) -> Result<Draft, AnalysisError> {
 /// empty, the suite's percentiles or the defaults apply.
 #[doc(hidden)]
 pub fn draft_with(paths: &[PathBuf], percentiles: &[Percentile]) -> Result<Draft, AnalysisError> {
-    let data = Data::read(paths)?.with_percentiles(percentiles);
+    draft_of(&Arguments::unnamed(paths), percentiles)
+}
+
+/// Like [`draft_with`], for arguments that may name experiments.
+#[doc(hidden)]
+pub fn draft_of(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft, AnalysisError> {
+    let data = Data::read(&arguments.paths)?.with_percentiles(percentiles);
+    let data = data.with_names(&arguments.named);
     let context = Context::new(&data);
     let summary = Summary::new(&context);
     let document = compose(&context, &summary);

@@ -89,7 +89,6 @@ pub fn write_paper_with(
     all_data.check_readable()?;
     let outline = Outline::new(Input {
         data: &all_data,
-        paths: &paths,
         percentiles,
     })?;
     let questions = outline.questions.report();

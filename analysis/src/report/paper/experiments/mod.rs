@@ -3,19 +3,15 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `joining.rs` | which directories are one experiment |
 //! | `names.rs` | the name of an experiment's files |
 //! | `description.rs` | its heading, and what it varied |
 //! | `subsection.rs` | its text, figures and tables |
 //! | `question_floats.rs` | the figures and tables that it takes over from the questions |
 
 pub(super) mod description;
-mod joining;
 mod names;
 mod question_floats;
 pub(super) mod subsection;
-
-use std::path::{Path, PathBuf};
 
 use telegraft_formats::results::Percentile;
 use telegraft_formats::settings::Setting;
@@ -31,25 +27,11 @@ use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary::Summary;
 use crate::report::wording::context::Context;
 
-/// The built-in suites that the paper's questions were written for.
-const EXAM_SUITES: [&str; 2] = ["exam", "full"];
-
 /// What the paper was asked to cover.
 #[derive(Clone, Copy)]
 pub(super) struct Input<'a> {
     pub(super) data: &'a Data,
-    /// The paths as the user gave them.
-    pub(super) paths: &'a [PathBuf],
     pub(super) percentiles: &'a [Percentile],
-}
-
-impl Input<'_> {
-    /// Returns the directory in which `find-max` wrote a search, if the user named that.
-    fn search_directory(self, source: &Source) -> Option<&Path> {
-        let parent = source.path.parent()?;
-        let is_named = self.paths.iter().any(|path| path == parent);
-        (source.is_search() && is_named).then_some(parent)
-    }
 }
 
 /// The results of some directories, as if nothing else had been read.
@@ -88,8 +70,8 @@ impl Outline {
     pub(super) fn new(input: Input<'_>) -> Result<Outline, AnalysisError> {
         let mut answering = Vec::new();
         let mut experiments = Vec::new();
-        for directories in joining::experiments(input) {
-            let part = Part::read(input, directories)?;
+        for experiment in input.data.experiments() {
+            let part = Part::read(input, experiment.directories)?;
             if part.answers_questions(input.data) {
                 answering.push(part);
             } else {
@@ -229,9 +211,8 @@ impl Part {
             return false;
         }
         let groups = sweep::groups(&context);
-        let mut suites = data.runs.iter().map(|run| data.built_in_suite_of(run));
         match groups[..] {
-            _ if suites.any(|suite| suite.is_some_and(|name| EXAM_SUITES.contains(&name))) => true,
+            _ if (0..data.sources.len()).any(|at| data.has_exam(at)) => true,
             [only] => !only.has_faults(),
             _ => conclusions::has_any(&context),
         }

@@ -58,7 +58,11 @@ fn plain_name(input: Input<'_>, part: &Part, source: &Source) -> String {
         let children = sources.filter(|other| other.path.parent() == Some(parent));
         children.count() <= part.directories.len()
     };
-    let parent = input.search_directory(source).filter(has_only_this);
+    let mut given = input.data.sources.iter();
+    let given = given.find(|other| other.path == source.path);
+    let parent = given
+        .and_then(Source::search_directory)
+        .filter(has_only_this);
     let path = parent.unwrap_or(&source.path);
     // `.` has no name.
     let path = match path.file_name() {
