@@ -21,9 +21,10 @@ Examples:
   telegraft compare results/BEFORE ycsb-1.txt,ycsb-2.txt,ycsb-3.txt
 
 The output begins with the main result. The table compares throughput (ops/s)
-and latency (p50, p99). A difference is significant if its confidence interval
-(CI, in brackets) excludes 0 and is not wholly within --noise. Otherwise there
-may still be a difference: the CI shows how large it could be.
+and latency (p50, p99), and after equal faults also the write outage, catch-up
+and join time. A difference is significant if its confidence interval (CI, in
+brackets) excludes 0 and is not wholly within --noise. Otherwise there may still
+be a difference: the CI shows how large it could be.
 
 A test needs 3 trials on each side: run `telegraft bench` with --trials 3 or
 more, or with --precision 5%. Differences between directories include machine

@@ -106,6 +106,7 @@ pub(crate) struct Args {
     /// Update the tables, figures and numbers in this Markdown file.
     ///
     /// No report is written. Figures are linked from `plots/` in the directory of --out.
+    /// If several DIRs give another plot than that, it is written into `FILE-plots/`.
     #[arg(long, value_name = "FILE.md", help_heading = INSTEAD_HEADING, conflicts_with = "ReportArgs")]
     write_up: Option<PathBuf>,
     /// Only check whether --write-up would change the file.
@@ -299,15 +300,15 @@ fn paper(args: &Args, out: &Path) -> Result<Exit, Failure> {
 
 /// Runs `--write-up`.
 fn refresh_write_up(args: &Args, out: &Path, file: &Path) -> Result<Exit, Failure> {
-    let (outcome, marked_values) = write_up_with(
+    let (outcome, warnings) = write_up_with(
         &args.directories,
         &args.percentile_args.percentiles,
         out,
         file,
         args.check,
     )?;
-    for value in marked_values {
-        say!("{value}");
+    for warning in warnings {
+        say!("{warning}");
     }
     let state = match (outcome, args.check) {
         (Outcome::Changed, true) => {

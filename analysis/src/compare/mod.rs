@@ -7,6 +7,7 @@
 //! | `other_tools/` | the same for the output of other tools |
 //! | `pairs.rs`, `by_setting.rs` | which configurations are compared |
 //! | `rows.rs`, `stalls.rs` | the ratios with their intervals, and how many trials stalled |
+//! | `fault_times.rs` | the write outage, the catch-up time and the join time |
 //! | `comparison.rs` | the result of a comparison |
 //! | `trend.rs`, `trend_rows.rs` | three or more sides in order of time |
 //! | `regressions.rs`, `judgement.rs` | changes for the worse beyond a limit |
@@ -14,8 +15,8 @@
 //! | `distortions.rs` | warnings about the values that a report would mark |
 //! | `names.rs`, `write/` | the comparison as text, Markdown and JSON |
 //!
-//! A row compares one statistic (throughput, p50 or p99) of one operation between a pair of
-//! configurations. The values of a setting are compared as in reports, by paired trials
+//! A row compares one statistic, such as the p99 of one operation or the write outage, between a
+//! pair of configurations. The values of a setting are compared as in reports, by paired trials
 //! (`crate::groups::pairing`). Other comparisons have no paired trials, so they use Welch's
 //! interval. The printed interval decides whether a difference is reported.
 
@@ -24,6 +25,7 @@ mod comparison;
 mod control;
 mod differs;
 mod distortions;
+mod fault_times;
 mod judgement;
 mod names;
 mod other_tools;

@@ -9,8 +9,8 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::SystemFile;
 use telegraft_formats::workload::AS_NEEDED;
 
-use super::distortions;
 use super::trial::{self, Trial};
+use super::{distortions, fault_times};
 use crate::groups::differences::changed;
 use crate::groups::distortion::Distortion;
 use crate::groups::group::{groups, runs_in_planned_order};
@@ -51,6 +51,8 @@ pub(super) struct Configuration {
     distortions: Vec<Distortion>,
     /// The CPU steal of each valid trial.
     steal_by_trial: Vec<f64>,
+    /// See [`fault_times::caveats`].
+    fault_caveats: Vec<String>,
 }
 
 /// Two configurations, or two halves of one.
@@ -77,6 +79,11 @@ pub(super) struct Pair {
     pub(super) has_cpu_limit: bool,
     /// The CPU steal of each side.
     pub(super) steal: [Steal; 2],
+    /// Whether both sides have the same schedule of faults. Only then are the times after the
+    /// faults compared.
+    pub(super) has_same_faults: bool,
+    /// What a report notes beside each side's times after faults.
+    pub(super) fault_caveats: [Vec<String>; 2],
 }
 
 /// What the sides of a pair measured.
@@ -205,6 +212,7 @@ impl Configuration {
             definition: Definition::default(),
             distortions: Vec::new(),
             steal_by_trial: Vec::new(),
+            fault_caveats: Vec::new(),
         }
     }
 
@@ -231,6 +239,10 @@ impl Configuration {
 
     fn has_cpu_limit(&self) -> bool {
         self.row.as_ref().is_some_and(|row| row.cpus().is_some())
+    }
+
+    fn faults(&self) -> Option<SettingValue> {
+        Setting::Fault.of(self.row.as_ref()?)
     }
 
     fn delay_mechanism(&self) -> Option<&str> {
@@ -281,6 +293,8 @@ impl Configuration {
                 name: side.name(),
                 by_trial: side.steal_by_trial.clone(),
             }),
+            has_same_faults: self.faults() == other.faults(),
+            fault_caveats: [self, other].map(|side| side.fault_caveats.clone()),
         }
     }
 
@@ -535,6 +549,7 @@ fn group_into_configurations(
         definition: Definition::new(data, runs[0]),
         distortions: distortions::of_valid_runs(&runs, &report_groups),
         steal_by_trial: steal::by_trial(runs.iter().copied().filter(|run| run.valid())),
+        fault_caveats: fault_times::caveats(&runs),
     };
     let mut configurations: Vec<Configuration> = groups.into_iter().map(configuration).collect();
     let rows: Vec<RunLine> = configurations

@@ -2,7 +2,8 @@
 //!
 //! A check that passes because it had no data would be worse than none. So everything that the
 //! first side measured must be judged, and whatever could hide a regression makes the check
-//! incomplete; see [`Regressions::not_judged`].
+//! incomplete; see [`Regressions::not_judged`]. The write outage is the exception: it varies too
+//! much for that rule, so it can be a regression, but never makes a check incomplete.
 
 use telegraft_formats::results::{Reason, Row as _, RunRow};
 
@@ -26,9 +27,9 @@ struct UnprovenLoss {
 
 impl Comparison {
     /// Looks for significant losses whose estimates exceed `limit`, a fraction: less than 1 −
-    /// `limit` times the throughput, more than 1 + `limit` times the response time, or a share of
-    /// stalled trials that is larger by `limit`. The intervals are widened for the number of rows,
-    /// and allow for a change of the machine that `null` shows.
+    /// `limit` times the throughput, more than 1 + `limit` times the response time or the write
+    /// outage, or a share of stalled trials that is larger by `limit`. The intervals are widened for
+    /// the number of rows, and allow for a change of the machine that `null` shows.
     ///
     /// From now on, [`Comparison::sentence`] and all output state the result. A noise threshold
     /// above `limit` is lowered to it.
@@ -38,6 +39,7 @@ impl Comparison {
         self.rows = rows;
         self.stalls = stalls;
         let mut regressions = self.check(&self.rows, &self.stalls, limit);
+        self.check_outages(&mut regressions);
         if let Some(reason) = self.why_no_valid_trials() {
             regressions.not_judged.insert(0, reason);
         }
@@ -56,6 +58,26 @@ impl Comparison {
         // The rows of a configuration often have the same reason.
         regressions.not_judged = distinct(regressions.not_judged);
         self.regressions.insert(regressions)
+    }
+
+    /// Judges the write outages that could be tested. Timeouts decide them, so machine drift does
+    /// not explain a rise.
+    fn check_outages(&self, regressions: &mut Regressions) {
+        for (index, row) in self.rows.iter().enumerate() {
+            let is_outage = row.statistic == Statistic::Outage;
+            if !(is_outage && row.pair_kind == PairKind::UnderTest && row.is_tested()) {
+                continue;
+            }
+            let exceeds_limit = match row.absolute_change {
+                Some(change) => change.rise().value > regressions.limit * change.means[0],
+                None => is_loss(row, regressions.limit, 1.0),
+            };
+            regressions.judged += 1;
+            if exceeds_limit && row.verdict() == Some(Verdict::Slower) {
+                regressions.found.push(describe_row(row));
+                regressions.rows.push(index);
+            }
+        }
     }
 
     /// Makes the check incomplete if it would not pass with the invalid runs included.
@@ -77,15 +99,15 @@ impl Comparison {
             .extend(recheck.cited_operations);
     }
 
-    /// Judges each row as measured, and again corrected for machine drift. A row regresses if both
-    /// judgements find a loss, and passes if neither does.
+    /// Judges each row of the load as measured, and again corrected for machine drift. A row
+    /// regresses if both judgements find a loss, and passes if neither does.
     fn check(&self, rows: &[MetricRow], stalls: &[Stalls], limit: f64) -> Regressions {
         let mut regressions = Regressions::new(limit);
         let drift = self.machine_drift(rows);
         let speed_ratio = drift.map_or(1.0, |drift| drift.speed_ratio);
         let mut ambiguous_rows = 0;
         for (index, row) in rows.iter().enumerate() {
-            if row.pair_kind != PairKind::UnderTest {
+            if !must_not_regress(row) {
                 continue;
             }
             let is_worse = row.differs() && is_loss(row, limit, 1.0);
@@ -246,9 +268,14 @@ impl Comparison {
     }
 }
 
+/// Whether a check passes only if it rules out a regression in this row.
+fn must_not_regress(row: &MetricRow) -> bool {
+    row.pair_kind == PairKind::UnderTest && !row.statistic.is_fault_time()
+}
+
 /// Whether a system under test has an estimated loss beyond both `limit` and the noise threshold.
 fn has_estimated_loss(row: &MetricRow, limit: f64) -> bool {
-    row.pair_kind == PairKind::UnderTest
+    must_not_regress(row)
         && row.difference.is_some_and(|difference| {
             exceeds(
                 row.statistic,
@@ -261,9 +288,13 @@ fn has_estimated_loss(row: &MetricRow, limit: f64) -> bool {
 /// Describes the losses whose p-values are significant after a Bonferroni correction.
 fn significant_losses(rows: &[MetricRow], limit: f64) -> Vec<UnprovenLoss> {
     let mut losses = Vec::new();
+    let tests = rows
+        .iter()
+        .filter(|row| !row.statistic.is_fault_time())
+        .count();
     for row in rows {
         let p = row.difference.and_then(|difference| difference.mean.p());
-        let is_significant = p.is_some_and(|p| p * (rows.len() as f64) < ALPHA);
+        let is_significant = p.is_some_and(|p| p * (tests as f64) < ALPHA);
         if is_significant && has_estimated_loss(row, limit.max(0.0)) {
             losses.push(UnprovenLoss {
                 operation: row.operation_key(),
@@ -303,6 +334,7 @@ fn severe_loss_threshold(statistic: Statistic) -> f64 {
     match statistic {
         Statistic::OkPerS | Statistic::DeliveryRatio | Statistic::P50 => 0.25,
         Statistic::P99 => 1.0,
+        Statistic::Outage | Statistic::CatchUp | Statistic::JoinTime => f64::INFINITY,
     }
 }
 
@@ -320,7 +352,9 @@ fn is_loss(row: &MetricRow, limit: f64, speed_ratio: f64) -> bool {
     let machine_factor = match row.statistic {
         Statistic::OkPerS => speed_ratio,
         Statistic::P50 | Statistic::P99 => 1.0 / speed_ratio,
-        Statistic::DeliveryRatio => 1.0,
+        Statistic::DeliveryRatio | Statistic::Outage | Statistic::CatchUp | Statistic::JoinTime => {
+            1.0
+        }
     };
     let is_beyond = |ratio: f64, limit| exceeds(row.statistic, ratio / machine_factor, limit);
     row.ratio().is_some_and(|ratio| {

@@ -1,10 +1,13 @@
 //! Builds the rows of a comparison, and tests each for significance.
 
+use strum::VariantArray;
+
+use super::fault_times::AbsoluteChange;
 use super::pairs::{self, Pair, PairKind, Selection, SideWording};
-use super::trial::{Statistic, Trial, TrialValue};
+use super::trial::{Limits, Statistic, Trial, TrialValue, is_beside_load};
 use crate::groups::metric::PooledValue;
 use crate::groups::pairing::{Difference, SharedTrials, resolution};
-use crate::input::op::{ALL, is_pseudo_operation};
+use crate::input::op::ALL;
 use crate::input::run::Round;
 use crate::lists::distinct;
 use crate::number::sig3;
@@ -24,7 +27,7 @@ pub(super) struct MetricRow {
     /// Whether the row covers all operations of its workload.
     pub(super) is_total: bool,
     /// Whether the row is one of the few that sum up its configuration: the total throughput
-    /// (or else the total p50), the p50 delivery latency, or the delivery ratio.
+    /// (or else the total p50), the p50 delivery latency, the delivery ratio, or the write outage.
     pub(super) is_main: bool,
     pub(super) workload: String,
     /// The system, followed by what distinguishes the pair from others.
@@ -34,6 +37,8 @@ pub(super) struct MetricRow {
     pub(super) sides: [SideSample; 2],
     /// The comparison of the second side with the first, in the trials that both have.
     pub(super) difference: Option<Difference>,
+    /// Replaces `difference` for a time after a fault that supports no ratio.
+    pub(super) absolute_change: Option<AbsoluteChange>,
     /// Why there is no verdict, if there is none.
     pub(super) untestable: Option<Untestable>,
 }
@@ -60,8 +65,9 @@ pub(super) struct SideSample {
     /// The mean length of the trials, if that of each is known.
     pub(super) seconds: Option<f64>,
     /// The coarsest resolution of the trials' values
-    /// ([`Reading::resolution_us`](super::trial::Reading)).
-    resolution_us: f64,
+    /// ([`Reading::resolution`](super::trial::Reading)).
+    resolution: f64,
+    pub(super) limits: Limits,
 }
 
 /// Why a row cannot be tested. Numbers are indexes of sides.
@@ -76,6 +82,18 @@ pub(super) enum Untestable {
     /// The pooled value is 0, or a percentile without a histogram is 0 in a trial. So there is no
     /// ratio.
     Zero(usize),
+    /// Only this side lost its quorum, so a difference would measure the schedule of faults.
+    LostQuorum(usize),
+}
+
+/// The rows that are corrected for multiple tests together. Each group answers its own question.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
+pub(super) enum TestGroup {
+    /// Throughput and latency.
+    Load,
+    /// The rows of `null` that show whether the machine changed.
+    Control,
+    FaultTimes,
 }
 
 /// Whether confidence intervals are widened for multiple tests.
@@ -94,32 +112,37 @@ pub(super) fn rows(pairs: &[Pair], selection: Selection, noise: f64) -> Vec<Metr
         .collect()
 }
 
-/// Widens the intervals for multiple tests, so that they hold jointly. The control rows of `null`
-/// are corrected separately, because they answer another question: whether the machine changed.
+/// Widens the intervals for multiple tests, so that those of each [`TestGroup`] hold jointly.
 pub(super) fn correct_for_multiple_tests(rows: &mut [MetricRow]) {
-    for is_control in [false, true] {
-        let tested: Vec<&mut Difference> = rows
+    for &group in TestGroup::VARIANTS {
+        let tested: Vec<&mut MetricRow> = rows
             .iter_mut()
-            .filter(|row| row.is_control() == is_control)
-            .filter_map(|row| {
-                row.difference
-                    .as_mut()
-                    .filter(|difference| difference.is_tested())
-            })
+            .filter(|row| row.test_group() == group && row.has_interval())
             .collect();
         let tests = tested.len();
-        for difference in tested {
-            *difference = difference.corrected_for(tests);
+        for row in tested {
+            row.difference = row
+                .difference
+                .map(|difference| difference.corrected_for(tests));
+            if let Some(change) = &mut row.absolute_change {
+                change.tests = tests as f64;
+            }
         }
     }
 }
 
 /// Returns each operation and statistic that any of the trials has, with all operations together
-/// after the single ones, and deliveries and elections last.
+/// after the single ones, and deliveries, elections and faults last.
 pub(super) fn keys<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<(&'a str, Statistic)> {
     let readings = trials.flat_map(|trial| &trial.readings);
     let mut keys = distinct(readings.map(|reading| (reading.op.as_str(), reading.statistic)));
-    keys.sort_by_key(|(op, _)| (is_pseudo_operation(op), *op == ALL.as_str()));
+    keys.sort_by_key(|(op, statistic)| {
+        (
+            statistic.is_fault_time(),
+            is_beside_load(op),
+            *op == ALL.as_str(),
+        )
+    });
     keys
 }
 
@@ -127,13 +150,14 @@ pub(super) fn keys<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<(&'a str,
 pub(super) fn is_total(op: &str, keys: &[(&str, Statistic)]) -> bool {
     let is_alone = keys
         .iter()
-        .all(|(other, _)| *other == op || is_pseudo_operation(other));
-    op == ALL.as_str() || (is_alone && !is_pseudo_operation(op))
+        .all(|(other, _)| *other == op || is_beside_load(other));
+    op == ALL.as_str() || (is_alone && !is_beside_load(op))
 }
 
 fn pair_rows(index: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<MetricRow> {
     let trials = pair.trials(selection);
-    let keys = keys(trials.iter().flatten());
+    let mut keys = keys(trials.iter().flatten());
+    keys.retain(|(_, statistic)| pair.has_same_faults || !statistic.is_fault_time());
     let row = |&(op, statistic): &(&str, Statistic)| {
         let sides = trials
             .each_ref()
@@ -145,26 +169,34 @@ fn pair_rows(index: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec
         let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
         let difference = difference(sides.each_ref(), &shared, noise);
         let mut untestable = untestable(&sides);
+        let mut absolute_change = None;
         if untestable.is_none() && difference.is_none() && shared.count() > 0 {
-            untestable = Some(Untestable::NoGeometricMean);
+            if statistic.is_fault_time() {
+                let lower_bounds = sides.each_ref().map(|side| side.limits.is_lower_bound);
+                let resolution = sides[0].resolution.max(sides[1].resolution);
+                absolute_change = AbsoluteChange::new(&shared, lower_bounds, resolution, noise);
+            } else {
+                untestable = Some(Untestable::NoGeometricMean);
+            }
         }
         let is_total = is_total(op, &keys);
         let is_main_statistic = match statistic {
-            Statistic::OkPerS | Statistic::DeliveryRatio => true,
+            Statistic::OkPerS | Statistic::DeliveryRatio | Statistic::Outage => true,
             Statistic::P50 => !keys.contains(&(op, Statistic::OkPerS)),
-            Statistic::P99 => false,
+            Statistic::P99 | Statistic::CatchUp | Statistic::JoinTime => false,
         };
         MetricRow {
             pair: index,
             names: pair.names.clone(),
             pair_kind: pair.kind,
             is_total,
-            is_main: is_main_statistic && (is_total || is_pseudo_operation(op)),
+            is_main: is_main_statistic && (is_total || is_beside_load(op)),
             workload: pair.workload.clone(),
             system: pair.system.clone(),
             op: op.to_owned(),
             statistic,
             difference,
+            absolute_change,
             untestable,
             sides,
         }
@@ -207,10 +239,17 @@ fn difference(
 ) -> Option<Difference> {
     let first = a.estimate?.value;
     let second = b.estimate?.value;
-    let noise = noise.max(resolution(
-        a.resolution_us.max(b.resolution_us),
-        first.min(second),
-    ));
+    let step = a.resolution.max(b.resolution);
+    let noise = if a.statistic.is_fault_time() {
+        let is_resolved = step == 0.0 || (second - first).abs() > step;
+        let same_quorum = a.limits.lost_quorum == b.limits.lost_quorum;
+        if !(is_resolved && same_quorum && a.supports_ratio() && b.supports_ratio()) {
+            return None;
+        }
+        noise
+    } else {
+        noise.max(resolution(step, first.min(second)))
+    };
     shared.difference(Some(second / first), a.statistic.metric(), noise)
 }
 
@@ -226,6 +265,10 @@ fn untestable(sides: &[SideSample; 2]) -> Option<Untestable> {
     let first_side = |predicate: fn(&SideSample) -> bool| sides.iter().position(predicate);
     if let Some(side) = first_side(|sample| sample.count() == 0) {
         Some(Untestable::Missing(side))
+    } else if sides[0].limits.lost_quorum != sides[1].limits.lost_quorum {
+        first_side(|sample| sample.limits.lost_quorum).map(Untestable::LostQuorum)
+    } else if sides[0].statistic.is_fault_time() {
+        None
     } else if first_side(|sample| sample.trials_beyond_timeout > 0).is_some() {
         Some(Untestable::BeyondTimeout)
     } else {
@@ -246,6 +289,9 @@ impl MetricRow {
         if self.untestable.is_some() {
             return None;
         }
+        if let Some(change) = self.absolute_change {
+            return change.verdict();
+        }
         Some(match self.difference {
             Some(difference) => difference.verdict(),
             None => Verdict::TooFewTrials,
@@ -257,9 +303,41 @@ impl MetricRow {
         Some(self.difference?.ratio)
     }
 
+    fn has_interval(&self) -> bool {
+        let rise = self.absolute_change.map(|change| change.rise());
+        self.ratio()
+            .or(rise)
+            .is_some_and(|estimate| estimate.interval.is_some())
+    }
+
     pub(super) fn is_tested(&self) -> bool {
-        self.difference
-            .is_some_and(|difference| difference.is_tested())
+        self.has_interval() && self.verdict().is_some()
+    }
+
+    /// Whether the interval allows both no difference and a large one.
+    pub(super) fn is_inconclusive(&self) -> bool {
+        match self.difference {
+            Some(difference) => difference.is_inconclusive(),
+            None => self.verdict() == Some(Verdict::NoDifferenceSeen),
+        }
+    }
+
+    /// The p-value that matches the interval.
+    pub(super) fn adjusted_p(&self) -> Option<f64> {
+        match self.absolute_change {
+            Some(change) => change.verdict().and(change.adjusted_p()),
+            None => self.difference?.adjusted_p(),
+        }
+    }
+
+    pub(super) fn test_group(&self) -> TestGroup {
+        if self.statistic.is_fault_time() {
+            TestGroup::FaultTimes
+        } else if self.is_control() {
+            TestGroup::Control
+        } else {
+            TestGroup::Load
+        }
     }
 
     /// Whether the row sums up `null`, and so shows the speed of the machine.
@@ -272,10 +350,11 @@ impl MetricRow {
         pairs::name(&self.workload, &self.system)
     }
 
-    /// Whether the ratio comes from pairs of trials.
+    /// Whether the test uses pairs of trials.
     pub(super) fn is_paired(&self) -> bool {
         self.difference
             .is_some_and(|difference| difference.is_paired)
+            || self.absolute_change.is_some_and(|change| change.is_paired)
     }
 
     /// If the ratio is not the quotient of the two columns, returns the values behind it:
@@ -301,13 +380,25 @@ impl MetricRow {
 
     /// Whether the row's interval shows a difference between the sides.
     pub(super) fn differs(&self) -> bool {
-        self.difference
-            .is_some_and(|difference| difference.is_significant())
+        match self.difference {
+            Some(difference) => difference.is_significant(),
+            None => matches!(self.verdict(), Some(Verdict::Faster | Verdict::Slower)),
+        }
     }
 
     /// Returns why the row cannot be tested, if it cannot. `letters` are those of its sides.
     pub(super) fn untestable_reason(&self, letters: [&str; 2]) -> Option<String> {
+        if let Some(change) = self.absolute_change
+            && change.verdict().is_none()
+        {
+            let sides = letters.into_iter().zip(change.lower_bounds);
+            let bounded: Vec<&str> = sides
+                .filter_map(|(letter, is_bound)| is_bound.then_some(letter))
+                .collect();
+            return Some(format!("lower bound in {}", bounded.join(" and ")));
+        }
         Some(match self.untestable? {
+            Untestable::LostQuorum(side) => format!("lost quorum in {}", letters[side]),
             Untestable::Missing(side) => format!("not in {}", letters[side]),
             Untestable::NoGeometricMean => "0 or >timeout in single trials".to_owned(),
             Untestable::Zero(side) if self.sides[side].is_mean_of_percentiles() => {
@@ -336,13 +427,15 @@ impl SideSample {
     ) -> SideSample {
         let mut values = Vec::new();
         let mut lengths = Vec::new();
-        let mut resolution_us = 0.0_f64;
+        let mut resolution = 0.0_f64;
+        let mut limits = Limits::default();
         for trial in trials {
             let mut readings = trial.readings.iter();
             if let Some(reading) =
                 readings.find(|reading| reading.op == op && reading.statistic == statistic)
             {
-                resolution_us = resolution_us.max(reading.resolution_us);
+                resolution = resolution.max(reading.resolution);
+                limits = limits.union(reading.limits);
                 values.push((trial.round(), reading.value.clone()));
                 lengths.push(reading.seconds);
             }
@@ -354,15 +447,12 @@ impl SideSample {
         };
         SideSample {
             seconds,
-            ..SideSample::new(values, statistic, resolution_us)
+            limits,
+            ..SideSample::new(values, statistic, resolution)
         }
     }
 
-    fn new(
-        values: Vec<(Round, TrialValue)>,
-        statistic: Statistic,
-        resolution_us: f64,
-    ) -> SideSample {
+    fn new(values: Vec<(Round, TrialValue)>, statistic: Statistic, resolution: f64) -> SideSample {
         let present: Vec<&TrialValue> = values.iter().map(|(_, value)| value).collect();
         let pooled_value = statistic.metric().pool(&present);
         let trials_beyond_timeout = match pooled_value {
@@ -378,8 +468,23 @@ impl SideSample {
             values,
             statistic,
             trials_beyond_timeout,
-            resolution_us,
+            resolution,
+            limits: Limits::default(),
         }
+    }
+
+    /// The value in tables. A time after a fault may be 0, which has no estimate.
+    pub(super) fn value(&self) -> Option<f64> {
+        match self.estimate {
+            Some(estimate) => Some(estimate.value),
+            None => (self.statistic.is_fault_time() && self.count() > 0).then_some(0.0),
+        }
+    }
+
+    /// Whether every trial measured a whole time that is longer than the resolution.
+    fn supports_ratio(&self) -> bool {
+        let mut times = self.values.iter().filter_map(|(_, value)| value.known());
+        !self.limits.is_lower_bound && times.all(|time| time > self.resolution)
     }
 
     /// The number of trials that have the operation.
@@ -397,12 +502,16 @@ impl SideSample {
     /// Returns a sample with the trials of all these samples.
     pub(super) fn pooled(samples: &[&SideSample]) -> SideSample {
         let values = samples.iter().flat_map(|sample| &sample.values);
-        let resolutions_us = samples.iter().map(|sample| sample.resolution_us);
+        let resolutions = samples.iter().map(|sample| sample.resolution);
         let statistic = samples
             .first()
             .map_or(Statistic::OkPerS, |sample| sample.statistic);
-        let resolution_us = resolutions_us.fold(0.0, f64::max);
-        SideSample::new(values.cloned().collect(), statistic, resolution_us)
+        let resolution = resolutions.fold(0.0, f64::max);
+        let limits = samples.iter().map(|sample| sample.limits);
+        SideSample {
+            limits: limits.fold(Limits::default(), Limits::union),
+            ..SideSample::new(values.cloned().collect(), statistic, resolution)
+        }
     }
 
     /// Returns the ratio to another sample; `None` if one of them has no estimate.
@@ -425,7 +534,8 @@ mod tests {
                 op: "send".to_owned(),
                 statistic: Statistic::P99,
                 value: TrialValue::Known(us as f64),
-                resolution_us: 0.0,
+                resolution: 0.0,
+                limits: Limits::default(),
                 seconds: None,
             };
             vec![
@@ -441,6 +551,8 @@ mod tests {
             doubts: Default::default(),
             has_cpu_limit: false,
             steal: Default::default(),
+            has_same_faults: true,
+            fault_caveats: Default::default(),
             workload: "chat".to_owned(),
             system: "telegraft ×3".to_owned(),
             names: None,

@@ -40,6 +40,9 @@ const LETTERS: [&str; MOST_SIDES] = [
 /// One side of a trend, with the data that the trend needs.
 struct MeasuredSide {
     side: Side,
+    /// See [`TrendSide::argument`].
+    argument: usize,
+    paths: Vec<PathBuf>,
     name: String,
     short_name: Option<String>,
     configurations: Vec<Configuration>,
@@ -64,7 +67,7 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
     let mut measured = Vec::new();
     for (index, paths) in paths.into_iter().enumerate() {
         let short_name = short_names.as_ref().map(|names| names[index].clone());
-        measured.push(MeasuredSide::read(paths, short_name)?);
+        measured.push(MeasuredSide::read(index, paths, short_name)?);
     }
     let times_known = measured
         .iter()
@@ -94,7 +97,11 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
 }
 
 impl MeasuredSide {
-    fn read(paths: &[PathBuf], short_name: Option<String>) -> Result<MeasuredSide, AnalysisError> {
+    fn read(
+        argument: usize,
+        paths: &[PathBuf],
+        short_name: Option<String>,
+    ) -> Result<MeasuredSide, AnalysisError> {
         let mut side = Side::read(paths)?;
         let configurations = side.configurations();
         let mut started = None;
@@ -103,6 +110,8 @@ impl MeasuredSide {
             drop_measurements(data);
         }
         Ok(MeasuredSide {
+            argument,
+            paths: paths.to_vec(),
             name: side.name(),
             short_name,
             configurations,
@@ -186,7 +195,12 @@ fn fill_rows_and_trend(comparison: &mut Comparison, measured: &[MeasuredSide]) {
                 .extend(doubts.map(|doubt| SideDoubt { side, doubt }));
         }
     }
-    find_steps(comparison, &mut trend_rows);
+    // The times after faults are corrected for multiple tests as their own group.
+    let (fault_times, others) = trend_rows
+        .iter_mut()
+        .partition(|row| row.statistic.is_fault_time());
+    find_steps(comparison, fault_times);
+    find_steps(comparison, others);
     let short_name = |index: usize| {
         let name = measured[index].short_name.clone();
         name.unwrap_or_else(|| LETTERS[index].to_owned())
@@ -194,6 +208,8 @@ fn fill_rows_and_trend(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     comparison.name_sides([short_name(0), short_name(last)]);
     let side = |(index, measured_side): (usize, &MeasuredSide)| TrendSide {
         letter: LETTERS[index],
+        argument: measured_side.argument,
+        paths: measured_side.paths.clone(),
         name: measured_side.name.clone(),
         short_name: short_name(index),
         started: measured_side.started,
@@ -208,7 +224,7 @@ fn fill_rows_and_trend(comparison: &mut Comparison, measured: &[MeasuredSide]) {
 /// Finds the steps of all rows. If a row changed from the first side to the last, there must be a
 /// step, so its tests are corrected only for the number of its possible positions. In all other
 /// rows, the tests are corrected for the number of these rows, too.
-fn find_steps(comparison: &Comparison, trend_rows: &mut [TrendRow]) {
+fn find_steps(comparison: &Comparison, trend_rows: Vec<&mut TrendRow>) {
     let changed = |row: &TrendRow| {
         row.change
             .is_some_and(|index| comparison.rows[index].differs())

@@ -1,5 +1,6 @@
 //! The values of all sides of a trend, and the steps between them.
 
+use std::path::PathBuf;
 use std::time::SystemTime;
 
 use super::rows::{MetricRow, SideSample};
@@ -17,6 +18,9 @@ pub(super) struct Trend {
 #[derive(Debug)]
 pub(super) struct TrendSide {
     pub(super) letter: &'static str,
+    /// The side's index in the order in which the sides were given.
+    pub(super) argument: usize,
+    pub(super) paths: Vec<PathBuf>,
     /// The names of all directories or files.
     pub(super) name: String,
     /// The name in sentences.

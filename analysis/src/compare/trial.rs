@@ -4,6 +4,7 @@ use strum::VariantArray;
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::SEEN;
 
+use super::fault_times::{self, FAULT};
 use crate::groups::metric::Metric;
 pub(super) use crate::groups::metric::TrialValue;
 use crate::groups::stalls::Waits;
@@ -20,6 +21,9 @@ pub(super) enum Statistic {
     P99,
     /// The share of the deliveries that arrived. Only the operation `seen` has it.
     DeliveryRatio,
+    Outage,
+    CatchUp,
+    JoinTime,
 }
 
 /// The value of one statistic of one operation in a trial.
@@ -28,10 +32,36 @@ pub(super) struct Reading {
     pub(super) op: String,
     pub(super) statistic: Statistic,
     pub(super) value: TrialValue,
-    /// The resolution of the value if it is coarser than [`Metric::step`].
-    pub(super) resolution_us: f64,
+    /// The resolution of the value in its unit, if it is coarser than [`Metric::step`].
+    pub(super) resolution: f64,
+    pub(super) limits: Limits,
     /// The length of the trial, if it is known.
     pub(super) seconds: Option<f64>,
+}
+
+/// What restricts the comparison of a time after a fault.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) struct Limits {
+    /// Whether the run ended before the time did.
+    pub(super) is_lower_bound: bool,
+    /// Whether the faults left no quorum, so that their schedule decides the time.
+    pub(super) lost_quorum: bool,
+}
+
+impl Limits {
+    /// Returns the limits of a value that pools both.
+    pub(super) fn union(self, other: Limits) -> Limits {
+        Limits {
+            is_lower_bound: self.is_lower_bound || other.is_lower_bound,
+            lost_quorum: self.lost_quorum || other.lost_quorum,
+        }
+    }
+}
+
+/// Whether the rows of `op` are about deliveries, elections or faults, and not about the load's
+/// requests.
+pub(super) fn is_beside_load(op: &str) -> bool {
+    is_pseudo_operation(op) || op == FAULT
 }
 
 /// All measurements of one trial.
@@ -69,6 +99,9 @@ impl Statistic {
             Statistic::OkPerS | Statistic::DeliveryRatio => Metric::OkPerS,
             Statistic::P50 => Metric::P50,
             Statistic::P99 => Metric::P99,
+            Statistic::Outage => Metric::Outage,
+            Statistic::CatchUp => Metric::CatchUp,
+            Statistic::JoinTime => Metric::JoinTime,
         }
     }
 
@@ -80,6 +113,18 @@ impl Statistic {
         matches!(self, Statistic::P50 | Statistic::P99)
     }
 
+    pub(super) fn is_fault_time(self) -> bool {
+        matches!(
+            self,
+            Statistic::Outage | Statistic::CatchUp | Statistic::JoinTime
+        )
+    }
+
+    /// Whether a loss can be a regression. Clients do not wait for a catch-up or a join.
+    pub(super) fn is_checked(self) -> bool {
+        !matches!(self, Statistic::CatchUp | Statistic::JoinTime)
+    }
+
     /// The name in JSON, which includes the unit.
     pub(super) fn key(self) -> &'static str {
         match self {
@@ -87,6 +132,9 @@ impl Statistic {
             Statistic::P50 => "response_p50_us",
             Statistic::P99 => "response_p99_us",
             Statistic::DeliveryRatio => "arrived_share",
+            Statistic::Outage => "failover_ms",
+            Statistic::CatchUp => "catch_up_ms",
+            Statistic::JoinTime => "join_time_s",
         }
     }
 
@@ -97,6 +145,9 @@ impl Statistic {
             Statistic::P50 => "p50 ms",
             Statistic::P99 => "p99 ms",
             Statistic::DeliveryRatio => "arrived %",
+            Statistic::Outage => "outage ms",
+            Statistic::CatchUp => "catch-up ms",
+            Statistic::JoinTime => "join s",
         }
     }
 
@@ -107,13 +158,18 @@ impl Statistic {
             Statistic::P50 => "p50",
             Statistic::P99 => "p99",
             Statistic::DeliveryRatio => "delivery ratio",
+            Statistic::Outage => "write outage",
+            Statistic::CatchUp => "catch-up time",
+            Statistic::JoinTime => "join time",
         }
     }
 
     /// Converts `value` to the unit that readers see.
     pub(super) fn in_shown_unit(self, value: f64) -> f64 {
         match self {
-            Statistic::OkPerS => value,
+            Statistic::OkPerS | Statistic::Outage | Statistic::CatchUp | Statistic::JoinTime => {
+                value
+            }
             Statistic::P50 | Statistic::P99 => value / 1000.0,
             Statistic::DeliveryRatio => value * 100.0,
         }
@@ -132,6 +188,7 @@ impl Statistic {
                 }
             }
             (Statistic::DeliveryRatio, false) => None,
+            _ if self.is_fault_time() => None,
             // The rate of deliveries follows from that of sends, and elections have none.
             (Statistic::OkPerS, _) if is_pseudo_operation(op.as_str()) => None,
             // If the read ratio is varied, it determines each operation's rate, so more reads
@@ -165,11 +222,13 @@ pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
                 op: op.to_string(),
                 statistic,
                 value,
-                resolution_us: 0.0,
+                resolution: 0.0,
+                limits: Limits::default(),
                 seconds: Some(run.config().duration_s),
             });
         }
     }
+    readings.extend(fault_times::readings(run));
     let round = run.round();
     Trial {
         readings,

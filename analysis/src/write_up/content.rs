@@ -3,19 +3,20 @@
 use super::error::Problem;
 use super::markers::MarkerKind;
 use super::marks;
+use super::warning::Concern;
 use crate::report::document::text::{escape, first_sentence};
 use crate::report::document::{
     Block, Cell, ColumnKind, Document, Figure, MARK, Section, Table, Text,
 };
 
-/// Returns the link target of the figure with the given name.
-pub(super) type Link<'a> = dyn Fn(&str) -> Result<String, Problem> + 'a;
+/// Returns the link target of a figure.
+pub(super) type Link<'a> = dyn FnMut(&Figure) -> Result<String, Problem> + 'a;
 
 /// What a marker asks for.
 pub(super) struct Content {
     pub(super) markdown: String,
-    /// Why the report marks the value, if `markdown` does not say so.
-    pub(super) mark_reasons: Vec<String>,
+    /// What `markdown` does not tell its author.
+    pub(super) concerns: Vec<Concern>,
 }
 
 /// Returns the content of a marker.
@@ -26,7 +27,7 @@ pub(super) fn content(
     document: &Document,
     kind: MarkerKind,
     name: &str,
-    link: &Link<'_>,
+    link: &mut Link<'_>,
 ) -> Result<Content, Problem> {
     let markdown = match kind {
         MarkerKind::Table => table(document, name)?.for_readers().markdown_with_caption(),
@@ -36,7 +37,7 @@ pub(super) fn content(
     };
     Ok(Content {
         markdown,
-        mark_reasons: Vec::new(),
+        concerns: Vec::new(),
     })
 }
 
@@ -49,7 +50,7 @@ fn table<'a>(document: &'a Document, name: &str) -> Result<&'a Table, Problem> {
     })
 }
 
-fn figure(document: &Document, name: &str, link: &Link<'_>) -> Result<String, Problem> {
+fn figure(document: &Document, name: &str, link: &mut Link<'_>) -> Result<String, Problem> {
     let figures = document.figures();
     let found: Option<&&Figure> = figures.iter().find(|figure| figure.name == name);
     let figure = found.ok_or_else(|| {
@@ -59,7 +60,7 @@ fn figure(document: &Document, name: &str, link: &Link<'_>) -> Result<String, Pr
     let picture = format!(
         "![{}]({})",
         escape(first_sentence(&figure.alt)).replace(']', "\\]"),
-        link(name)?
+        link(figure)?
     );
     let caption = figure.whole_caption().markdown();
     Ok(format!(
@@ -128,48 +129,87 @@ fn value(document: &Document, key: &str) -> Result<Content, Problem> {
         let item = format!("column of the table `{name}`");
         unknown_name(&item, column, names.collect())
     })?;
-    let wanted = normalized(row);
-    let keys: Vec<String> = table.rows.iter().map(|row| row_key(table, row)).collect();
-    let old_keys: Vec<String> = table
-        .rows
-        .iter()
-        .map(|row| old_row_key(table, row))
-        .collect();
-    let found = find_row(table, &keys, &wanted, begins_with)
-        .or_else(|| find_row(table, &old_keys, &wanted, begins_with))
-        .or_else(|| {
-            find_row(table, &keys, &wanted, |key, wanted| {
-                begins_with_alias(table, key, wanted)
-            })
-        })
-        .or_else(|| find_row(table, &keys, &wanted, matches_with_extra_settings))
-        .or_else(|| find_row(table, &old_keys, &wanted, matches_with_extra_settings));
-    let Some(row_index) = found else {
+    let row_keys = RowKeys::new(table);
+    let found = row_keys.find(row);
+    let Some(&row_index) = found.first() else {
         return Err(unknown_name(
             &format!("row of the table `{name}`"),
             row,
-            keys,
+            row_keys.keys,
         ));
     };
     let cells = &table.rows[row_index];
+    let mut concerns = Vec::new();
+    if found.len() > 1 {
+        let key_of = |index: &usize| format!("{name}/{}/{column}", row_keys.shortest(*index));
+        concerns.push(Concern::Ambiguous(found.iter().map(key_of).collect()));
+    }
+    let reasons = marks::reasons(table, cells, column_index);
+    if !reasons.is_empty() {
+        concerns.push(Concern::Marked(reasons));
+    }
     Ok(Content {
         markdown: match cells[column_index].without_doubts() {
             Cell::Interval(low, high) => format!("\\[{low}, {high}\\]"),
             cell => escape(&cell.shown()),
         },
-        mark_reasons: marks::reasons(table, cells, column_index),
+        concerns,
     })
 }
 
-/// Returns the index of the first row whose key matches `wanted`. Preferred rows are tried first.
-fn find_row(
-    table: &Table,
-    keys: &[String],
-    wanted: &str,
-    matches: impl Fn(&str, &str) -> bool,
-) -> Option<usize> {
-    let mut indexes = table.preferred_rows.iter().copied().chain(0..keys.len());
-    indexes.find(|&index| matches(&normalized(&keys[index]), wanted))
+/// The keys of a table's rows.
+struct RowKeys<'a> {
+    table: &'a Table,
+    keys: Vec<String>,
+    old_keys: Vec<String>,
+}
+
+impl<'a> RowKeys<'a> {
+    fn new(table: &'a Table) -> Self {
+        let rows = || table.rows.iter();
+        RowKeys {
+            table,
+            keys: rows().map(|row| row_key(table, row)).collect(),
+            old_keys: rows().map(|row| old_row_key(table, row)).collect(),
+        }
+    }
+
+    /// Returns the indexes of the rows that fit `wanted` by the strictest rule that any row meets.
+    fn find(&self, wanted: &str) -> Vec<usize> {
+        let wanted = &normalized(wanted);
+        let with_alias = |key: &str, wanted: &str| begins_with_alias(self.table, key, wanted);
+        self.matching(&self.keys, wanted, begins_with)
+            .or_else(|| self.matching(&self.old_keys, wanted, begins_with))
+            .or_else(|| self.matching(&self.keys, wanted, with_alias))
+            .or_else(|| self.matching(&self.keys, wanted, matches_with_extra_settings))
+            .or_else(|| self.matching(&self.old_keys, wanted, matches_with_extra_settings))
+            .unwrap_or_default()
+    }
+
+    /// Returns the preferred rows that match, or else all rows that match; `None` if none does.
+    fn matching(
+        &self,
+        keys: &[String],
+        wanted: &str,
+        matches: impl Fn(&str, &str) -> bool,
+    ) -> Option<Vec<usize>> {
+        let fits = |index: &usize| matches(&normalized(&keys[*index]), wanted);
+        let preferred = self.table.preferred_rows.iter().copied();
+        let mut found: Vec<usize> = preferred.filter(fits).collect();
+        if found.is_empty() {
+            found = (0..keys.len()).filter(fits).collect();
+        }
+        (!found.is_empty()).then_some(found)
+    }
+
+    /// Returns the fewest cells that fit only this row, or else its whole key.
+    fn shortest(&self, index: usize) -> &str {
+        let key = &self.keys[index];
+        let mut beginnings = key.match_indices('/').map(|(end, _)| &key[..end]);
+        beginnings
+            .find(|beginning| self.find(beginning) == [index])
+            .unwrap_or(key)
+    }
 }
 
 /// Whether a row's key begins with the wanted cells.

@@ -13,13 +13,14 @@ use telegraft_formats::results::Percentile;
 use super::content::{Content, content};
 use super::error::{LineError, Problem};
 use super::markers::Request;
-use super::marks::MarkedValue;
 use super::refresh::refresh;
+use super::warning::{Concern, Warning};
 use crate::input::criterion::{self, is_criterion};
 use crate::input::data::Data;
 use crate::lists::distinct;
-use crate::report::document::Document;
 use crate::report::document::text::one_line;
+use crate::report::document::{Document, Figure};
+use crate::report::output::own_files::is_plot;
 use crate::{AnalysisError, report};
 
 /// The directory of the plots in a result directory.
@@ -76,8 +77,9 @@ fn format_errors(path: &Path, errors: &[LineError]) -> String {
 }
 
 /// Refreshes the Markdown file `file` from the result directories `paths`. Figures are linked to
-/// the plots of the report in `out`. The file is replaced atomically, or not at all if `check` is
-/// set or an error occurs.
+/// the plots of the report in `out`. If `paths` has several directories and that report has another
+/// plot, the right one is written into `NAME-plots/` beside `NAME.md`. The file is replaced
+/// atomically, or not at all if `check` is set or an error occurs.
 ///
 /// # Errors
 /// If the results or the file cannot be read, the file cannot be written, a marker has an error, or
@@ -92,15 +94,15 @@ pub fn write_up(
     Ok(outcome)
 }
 
-/// Like [`write_up`], with these percentiles in the tables. Also returns the quoted values that
-/// the report marks.
+/// Like [`write_up`], with these percentiles in the tables. Also returns the warnings for the
+/// author.
 pub fn write_up_with(
     paths: &[PathBuf],
     percentiles: &[Percentile],
     out: &Path,
     file: &Path,
     check: bool,
-) -> Result<(Outcome, Vec<MarkedValue>), WriteUpError> {
+) -> Result<(Outcome, Vec<Warning>), WriteUpError> {
     let bytes = fs::read(file).map_err(io_error("read", file))?;
     let source = String::from_utf8(bytes).map_err(|error| WriteUpError::Markers {
         path: file.to_owned(),
@@ -108,9 +110,10 @@ pub fn write_up_with(
     })?;
     let default_results = Results::read(paths, percentiles, out, file)?;
     let mut other_results: BTreeMap<PathBuf, Results> = BTreeMap::new();
+    let mut plot_copies = PlotCopies::new();
     let mut find_content = |request: Request<'_>| {
         let Some(from) = request.from else {
-            return default_results.content(request);
+            return default_results.content(request, &mut plot_copies);
         };
         let directory = file.parent().unwrap_or(Path::new("")).join(from);
         if !other_results.contains_key(&directory) {
@@ -122,40 +125,84 @@ pub fn write_up_with(
                 })?;
             other_results.insert(directory.clone(), results);
         }
-        other_results[&directory].content(request)
+        other_results[&directory].content(request, &mut plot_copies)
     };
-    let mut marked_values = Vec::new();
+    let mut warnings = Vec::new();
     let text = refresh(&source, |request| {
         let content = find_content(request)?;
-        if !content.mark_reasons.is_empty() {
-            let from = request.from.map(|from| format!(" from {from}"));
-            marked_values.push(MarkedValue {
-                key: one_line(&(request.name.to_owned() + &from.unwrap_or_default())),
-                reasons: content.mark_reasons,
-            });
+        let from = request.from.map(|from| format!(" from {from}"));
+        let key = one_line(&(request.name.to_owned() + &from.unwrap_or_default()));
+        for concern in content.concerns {
+            let key = key.clone();
+            warnings.push(Warning { key, concern });
         }
         Ok(content.markdown)
     });
-    let marked_values = distinct(marked_values);
+    let warnings = distinct(warnings);
     let text = text.map_err(|errors| WriteUpError::Markers {
         path: file.to_owned(),
         errors,
     })?;
-    if text == source {
-        return Ok((Outcome::Same, marked_values));
+    plot_copies.retain(|path, svg| !has_content(path, svg));
+    if text == source && plot_copies.is_empty() {
+        return Ok((Outcome::Same, warnings));
     }
     if !check {
+        write_plots(&plot_copies)?;
         replace(file, &text).map_err(io_error("write", file))?;
     }
-    Ok((Outcome::Changed, marked_values))
+    Ok((Outcome::Changed, warnings))
+}
+
+/// The content of each plot that a write-up needs, and that no report has.
+type PlotCopies = BTreeMap<PathBuf, String>;
+
+fn has_content(path: &Path, svg: &str) -> bool {
+    path.is_file() && fs::read(path).is_ok_and(|bytes| bytes == svg.as_bytes())
+}
+
+/// Writes the plots, unless one of them would replace a file that is no plot.
+fn write_plots(copies: &PlotCopies) -> Result<(), WriteUpError> {
+    let is_foreign = |path: &&PathBuf| fs::symlink_metadata(path).is_ok() && !is_plot(path);
+    if let Some(path) = copies.keys().find(is_foreign) {
+        return Err(AnalysisError::Foreign { path: path.clone() }.into());
+    }
+    for (path, svg) in copies {
+        let directory = path.parent().unwrap_or(Path::new(""));
+        fs::create_dir_all(directory).map_err(io_error("write", directory))?;
+        fs::write(path, svg).map_err(io_error("write", path))?;
+    }
+    Ok(())
+}
+
+/// A directory of plots.
+struct PlotDirectory {
+    path: PathBuf,
+    /// The same directory, relative to the write-up.
+    link: PathBuf,
+}
+
+impl PlotDirectory {
+    fn new(path: PathBuf, file: &Path) -> Result<Self, WriteUpError> {
+        let link = relative(file, &path).map_err(io_error("read", file))?;
+        Ok(PlotDirectory { path, link })
+    }
+
+    /// Returns `NAME-plots` for the write-up `NAME.md`.
+    fn beside(file: &Path) -> Result<Self, WriteUpError> {
+        let mut name = file.file_stem().unwrap_or_default().to_owned();
+        name.push(format!("-{PLOTS}"));
+        PlotDirectory::new(file.with_file_name(name), file)
+    }
 }
 
 /// The report of some results, with the directory of its plots.
 struct Results {
     document: Document,
-    out: PathBuf,
-    /// The directory of the plots, relative to the write-up.
-    plots: PathBuf,
+    plots: PlotDirectory,
+    /// Where the plots of several directories go if `plots` has others. Those usually belong to the
+    /// first directory's own report, so they must stay.
+    copies: Option<PlotDirectory>,
     /// The command that writes the report.
     command: String,
 }
@@ -181,27 +228,51 @@ impl Results {
         };
         Ok(Results {
             document,
-            out: out.to_owned(),
-            plots: relative(file, &out.join(PLOTS)).map_err(io_error("read", file))?,
+            plots: PlotDirectory::new(out.join(PLOTS), file)?,
+            copies: (paths.len() > 1)
+                .then(|| PlotDirectory::beside(file))
+                .transpose()?,
             command: report_command(paths, out),
         })
     }
 
-    /// Returns what a marker asks for.
-    fn content(&self, request: Request<'_>) -> Result<Content, Problem> {
-        let link = |name: &str| {
-            let file = format!("{name}.svg");
-            let path = self.out.join(PLOTS).join(&file);
-            if path.is_file() {
-                Ok(url(&self.plots.join(file)))
-            } else {
-                Err(Problem::NoFigureFile {
-                    path,
-                    command: self.command.clone(),
-                })
-            }
+    /// Returns what a marker asks for. A plot that must be written for it is added to `copies`.
+    fn content(&self, request: Request<'_>, copies: &mut PlotCopies) -> Result<Content, Problem> {
+        let mut concerns = Vec::new();
+        let mut link = |figure: &Figure| {
+            let (target, concern) = self.link(figure, copies)?;
+            concerns.extend(concern);
+            Ok(target)
         };
-        content(&self.document, request.kind, request.name, &link)
+        let mut content = content(&self.document, request.kind, request.name, &mut link)?;
+        content.concerns.extend(concerns);
+        Ok(content)
+    }
+
+    /// Returns the link target of a figure, with a concern if the report has another plot.
+    fn link(
+        &self,
+        figure: &Figure,
+        copies: &mut PlotCopies,
+    ) -> Result<(String, Option<Concern>), Problem> {
+        let file = format!("{}.svg", figure.name);
+        let path = self.plots.path.join(&file);
+        let target = url(&self.plots.link.join(&file));
+        let command = self.command.clone();
+        if !path.is_file() {
+            return Err(Problem::NoFigureFile { path, command });
+        }
+        let svg = figure.standalone().svg;
+        if has_content(&path, &svg) {
+            return Ok((target, None));
+        }
+        let Some(directory) = &self.copies else {
+            return Ok((target, Some(Concern::OutdatedPlot { path, command })));
+        };
+        let copy = directory.path.join(&file);
+        copies.insert(copy.clone(), svg);
+        let concern = Concern::CopiedPlot { other: path, copy };
+        Ok((url(&directory.link.join(file)), Some(concern)))
     }
 }
 

@@ -1,27 +1,6 @@
 //! Finds the reasons for the marks of a quoted value. A write-up has no notes, so its author is warned.
 
-use std::fmt;
-
-use crate::report::document::{Cell, ColumnKind, MARK, Table, doubts};
-
-/// A quoted value that has a mark in the report.
-#[derive(Debug, PartialEq)]
-pub struct MarkedValue {
-    /// `TABLE/ROW/COLUMN`, and the directory if the marker names one.
-    pub(super) key: String,
-    pub(super) reasons: Vec<String>,
-}
-
-impl fmt::Display for MarkedValue {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "{MARK} The report marks `{}`: {}. Say so in your text, or measure again.",
-            self.key,
-            self.reasons.join("; ")
-        )
-    }
-}
+use crate::report::document::{Cell, ColumnKind, Table, doubts};
 
 /// Returns why the report marks a cell, or the row that the cell is a value of.
 pub(super) fn reasons(table: &Table, row: &[Cell], column: usize) -> Vec<String> {

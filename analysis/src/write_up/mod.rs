@@ -9,7 +9,8 @@
 //! | `<!-- telegraft:value TABLE/ROW/COLUMN -->` | a cell of a table, within a line |
 //!
 //! `ROW` consists of the row's text cells before its first number, joined with `/`; the last ones
-//! may be left out. The first matching row is used. Marks (⚠) are ignored, and `x` matches `×`.
+//! may be left out. Of several matching rows, the first is used, with a warning. Marks (⚠) are
+//! ignored, and `x` matches `×`.
 //! `COLUMN` is the column's name in the table's CSV file. For example,
 //! `latency/chat/send/telegraft x3/p99_ms` is a number. A value that may be distorted is written without
 //! its mark, and `telegraft report --write-up` warns about it.
@@ -28,10 +29,11 @@ mod file;
 mod markers;
 mod marks;
 mod refresh;
+mod warning;
 
 pub use error::{LineError, Problem};
 #[doc(hidden)]
 pub use file::write_up_with;
 pub use file::{Outcome, WriteUpError, write_up};
 #[doc(hidden)]
-pub use marks::MarkedValue;
+pub use warning::Warning;

@@ -62,7 +62,12 @@ fn four_days(dir: &TempDir) -> Vec<Vec<PathBuf>> {
 #[test]
 fn shows_the_trend_in_order_of_time() {
     let dir = tempfile::tempdir().unwrap();
-    let comparison = compare::trend(&four_days(&dir), NOISE).unwrap();
+    let mut days = four_days(&dir);
+    // Only the days in between stay out of order.
+    days.swap(0, 2);
+    days.swap(2, 3);
+    days.swap(1, 2);
+    let comparison = compare::trend(&days, NOISE).unwrap();
     let sentence = "thursday has 12 % lower throughput than monday in write-heavy, since wednesday; no \
                     significant difference in chat (p50 −1 to +1 %).";
     assert_eq!(comparison.sentence(), sentence);
@@ -182,4 +187,32 @@ fn many_directories_fit_the_terminal() {
         terminal_text(&comparison).contains("L compared with A"),
         "{text}"
     );
+}
+
+#[test]
+fn a_trend_that_changes_its_ends_gives_the_command_for_the_given_order() {
+    let dir = tempfile::tempdir().unwrap();
+    let v1 = day(&dir, 3, "v1", &[sends(5_000.0)]);
+    let v2 = day(&dir, 1, "v2", &[sends(4_000.0)]);
+    let v3 = day(&dir, 0, "my v3", &[sends(2_500.0)]);
+    let between = day(&dir, 2, "between", &[sends(4_000.0)]);
+    let command = format!(
+        "telegraft compare {} '{}' --noise 1% --fail-on-regression 5%",
+        v1[0].display(),
+        v3[0].display()
+    );
+    let mut comparison = compare::trend(&[v1.clone(), v2.clone(), v3.clone()], 0.01).unwrap();
+    assert_eq!(
+        comparison.find_regressions(0.05).judgement(),
+        Judgement::Passed
+    );
+    let terminal = comparison.terminal();
+    let (beginning, _) = terminal.split_once("\n\n").unwrap();
+    assert!(beginning.contains("sorted by the time"), "{terminal}");
+    assert!(beginning.ends_with(&format!("\n  {command}")), "{terminal}");
+    assert!(comparison.markdown().contains(&command));
+    assert!(comparison.json().contains(&command));
+
+    let same_ends = compare::trend(&[v3, between, v2, v1], NOISE).unwrap();
+    assert!(!same_ends.terminal().contains("sorted by"));
 }

@@ -1,5 +1,6 @@
 //! Outages, failed runs, and audits that were not possible.
 
+mod comparisons;
 mod lag;
 mod membership;
 mod old_results;

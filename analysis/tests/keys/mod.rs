@@ -22,6 +22,7 @@
 mod directories;
 mod sweeps;
 mod values;
+mod write_ups;
 
 use std::fmt::Write as _;
 use std::fs;

@@ -1,6 +1,6 @@
 //! The results of one kind of operation, in the form that all tools share.
 
-use crate::compare::trial::{Reading, Statistic, TrialValue};
+use crate::compare::trial::{Limits, Reading, Statistic, TrialValue};
 
 /// The results of one kind of operation.
 #[derive(Clone, Debug, PartialEq)]
@@ -35,11 +35,12 @@ impl Operation {
     /// Returns the measurements that are compared. Failures count as slower than all other
     /// operations, as in Telegraft's own runs.
     pub(super) fn readings(&self, rate_weight: RateWeight) -> Vec<Reading> {
-        let reading = |statistic, value, resolution_us| Reading {
+        let reading = |statistic, value, resolution| Reading {
             op: self.name.clone(),
             statistic,
             value,
-            resolution_us,
+            resolution,
+            limits: Limits::default(),
             seconds: self.seconds,
         };
         let mut readings = Vec::new();

@@ -1,9 +1,11 @@
 //! Puts the change of a row into words.
 
+use crate::compare::fault_times::AbsoluteChange;
 use crate::compare::rows::{MetricRow, Untestable};
 use crate::compare::trial::Statistic;
 use crate::groups::pairing::Change;
-use crate::number::{MIN_RATIO_AS_FACTOR, all_digits, change_in_words, percent_off, times};
+use crate::lists::text_if;
+use crate::number::{MIN_RATIO_AS_FACTOR, all_digits, change_in_words, percent_off, sig3, times};
 use crate::stats::{Interval, Verdict};
 
 /// The result of a row whose interval allows both no difference and a large one.
@@ -17,6 +19,11 @@ pub(super) fn result_text(row: &MetricRow, letters: [&str; 2]) -> String {
         let failing = sides.filter(|(sample, _)| sample.trials_beyond_timeout > 0);
         let failing: Vec<&str> = failing.map(|(_, letter)| letter).collect();
         return format!("too many failures in {}", failing.join(" and "));
+    }
+    if let Some(change) = row.absolute_change
+        && row.is_tested()
+    {
+        return absolute_result_text(change, row.statistic);
     }
     let Some(difference) = row.difference.filter(|difference| difference.is_tested()) else {
         return row
@@ -36,9 +43,45 @@ pub(super) fn result_text(row: &MetricRow, letters: [&str; 2]) -> String {
     }
 }
 
+/// Returns the result of a tested row without a ratio, for example `705 ms longer (650 to 760)`.
+fn absolute_result_text(change: AbsoluteChange, statistic: Statistic) -> String {
+    let unit = statistic.metric().unit();
+    let Some(Interval { low, high }) = change.rise().interval else {
+        return String::new();
+    };
+    let amount = absolute_amount(change, statistic);
+    match change.verdict() {
+        // The interval of a lower bound does not limit the change.
+        _ if change.lower_bounds.contains(&true) => amount,
+        Some(Verdict::Slower) => format!("{amount} ({} to {})", sig3(low), sig3(high)),
+        Some(Verdict::Faster) => format!("{amount} ({} to {})", sig3(-high), sig3(-low)),
+        _ if change.means == [0.0; 2] => "none on either side".to_owned(),
+        Some(Verdict::WithinNoise) => format!("within noise ({} {unit})", sig3(change.threshold)),
+        _ => format!("{INCONCLUSIVE} (−{} to +{} {unit})", sig3(-low), sig3(high)),
+    }
+}
+
+/// Returns words such as `at least 705 ms longer`.
+pub(super) fn absolute_amount(change: AbsoluteChange, statistic: Statistic) -> String {
+    let rise = change.rise().value;
+    format!(
+        "{}{} {} {}",
+        text_if(change.lower_bounds.contains(&true), "at least "),
+        sig3(rise.abs()),
+        statistic.metric().unit(),
+        if rise > 0.0 { "longer" } else { "shorter" }
+    )
+}
+
+/// The words for the ratio of two times after faults.
+pub(super) const TIME_WORDS: [&str; 3] = ["shorter", "longer", "long"];
+
 /// Returns the change of a row with its interval, for example `12 % slower (6 to 18 %)`. The
 /// interval must exclude 1.
 fn change_text(row: &MetricRow) -> String {
+    if let Some(change) = row.absolute_change {
+        return absolute_result_text(change, row.statistic);
+    }
     let Some(ratio) = row.ratio() else {
         return String::new();
     };
@@ -46,6 +89,7 @@ fn change_text(row: &MetricRow) -> String {
         Statistic::OkPerS => ["slower", "faster", "fast"],
         Statistic::P50 | Statistic::P99 => ["lower", "higher", "high"],
         Statistic::DeliveryRatio => ["fewer", "more", "many"],
+        Statistic::Outage | Statistic::CatchUp | Statistic::JoinTime => TIME_WORDS,
     };
     let text = change_in_words(ratio.value, words);
     let Some(Interval { low, high }) = ratio.interval else {

@@ -9,8 +9,9 @@ use crate::compare::pairs::PairKind;
 use crate::compare::rows::MetricRow;
 use crate::compare::trial::Statistic;
 use crate::lists::listed;
-use crate::number::{all_digits, percent_off};
-use crate::stats::Better;
+use crate::number::{all_digits, percent_off, sig3};
+use crate::report::wording::phrases::pluralize;
+use crate::stats::{Better, Verdict};
 
 impl Comparison {
     /// Returns the sentence that matches the judgement.
@@ -19,7 +20,13 @@ impl Comparison {
         let baseline = &self.baseline;
         match regressions.judgement() {
             Judgement::Regressed => {
-                let rank = |row: &MetricRow| (row.is_main, row_weight(row));
+                let rank = |row: &MetricRow| {
+                    (
+                        row.statistic == Statistic::Outage,
+                        row.is_main,
+                        row_weight(row),
+                    )
+                };
                 let rows = regressions.rows.iter().map(|index| &self.rows[*index]);
                 let worst_row =
                     rows.reduce(|one, other| if rank(other) > rank(one) { other } else { one });
@@ -45,14 +52,42 @@ impl Comparison {
                 format!("The check against {baseline} is incomplete: {reason}.")
             }
             Judgement::Passed => format!(
-                "The trials show no regression of more than {limit} % against {baseline}. {}.{}",
+                "The trials show no regression of more than {limit} % against {baseline}. {}.{}{}",
                 self.possible_losses_text(),
                 match regressions.without_baseline {
                     0 => String::new(),
                     rows => format!(" The baseline has no value in {rows} of the rows."),
-                }
+                },
+                self.unchecked_times_text()
             ),
         }
+    }
+
+    /// Says which times after faults a passed check does not vouch for. It may be empty.
+    fn unchecked_times_text(&self) -> String {
+        let mut text = String::new();
+        let outages = self
+            .rows
+            .iter()
+            .filter(|row| row.statistic == Statistic::Outage);
+        let untested = outages.filter(|row| !row.is_tested()).count();
+        if untested > 0 {
+            let configurations = pluralize(untested, "configuration");
+            text += &format!(" The write outage could not be tested in {configurations}.");
+        }
+        let longer = self
+            .rows
+            .iter()
+            .filter(|row| !row.statistic.is_checked() && row.verdict() == Some(Verdict::Slower));
+        if let Some(row) = longer.max_by(|one, other| row_weight(one).total_cmp(&row_weight(other)))
+        {
+            text += &format!(
+                " The limit does not apply to catch-up and join times, but {}{}.",
+                self.finding(row),
+                self.location_clause(row)
+            );
+        }
+        text
     }
 
     /// Whether the sentence of the check, or one of its reasons, quotes the row with this index.
@@ -75,7 +110,7 @@ impl Comparison {
         let under_test = self
             .rows
             .iter()
-            .filter(|row| row.pair_kind == PairKind::UnderTest);
+            .filter(|row| row.pair_kind == PairKind::UnderTest && row.statistic.is_checked());
         ranges(under_test)
             .into_iter()
             .filter_map(|(statistic, range)| match statistic.better() {
@@ -88,7 +123,11 @@ impl Comparison {
     /// Says how large a loss the intervals allow.
     fn possible_losses_text(&self) -> String {
         let losses = self.possible_losses().map(|(statistic, worst)| {
-            let direction = if worst < 1.0 { "lower" } else { "higher" };
+            let direction = match statistic.better() {
+                Better::Higher => "lower",
+                Better::Lower if statistic.is_fault_time() => "longer",
+                Better::Lower => "higher",
+            };
             format!("{} % {direction} {}", percent_off(worst), statistic.noun())
         });
         let largest_rise = self
@@ -104,7 +143,21 @@ impl Comparison {
                 percent_off(1.0 + rise)
             )
         });
-        match losses.chain(stalls).collect::<Vec<_>>().as_slice() {
+        let outage = self
+            .rows
+            .iter()
+            .filter(|row| row.statistic == Statistic::Outage && row.is_tested())
+            .filter_map(|row| row.absolute_change?.rise().interval)
+            .map(|interval| interval.high)
+            .filter(|high| *high > 0.0)
+            .reduce(f64::max)
+            .map(|rise_ms| format!("{} ms longer write outage", sig3(rise_ms)));
+        match losses
+            .chain(outage)
+            .chain(stalls)
+            .collect::<Vec<_>>()
+            .as_slice()
+        {
             [] => "The CIs rule out any slowdown".to_owned(),
             losses => format!("The CIs do not rule out {}", listed(losses, "or")),
         }

@@ -6,7 +6,7 @@ use telegraft_formats::results::utc;
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::rows::{MetricRow, SideSample};
 use crate::compare::stalls::{StallCount, Stalls};
-use crate::compare::trend_rows::Trend;
+use crate::compare::trend_rows::{Trend, TrendRow};
 use crate::stats::{ALPHA, CONFIDENCE, Estimate, confidence};
 
 /// The version of the JSON format.
@@ -16,7 +16,7 @@ impl Comparison {
     /// Returns one JSON object in one line. Its `rows` have `ok_per_s` (operations per second),
     /// `response_p50_us` and `response_p99_us` (microseconds) of each operation on both sides,
     /// their ratio B/A with the interval that decides, the p-value before and after correction, and
-    /// the verdict.
+    /// the verdict. The rows of the times after faults come last.
     pub fn json(&self) -> String {
         let (compared, setting) = match self.compared {
             Compared::Sides => ("sides", None),
@@ -34,6 +34,13 @@ impl Comparison {
                 "reason": problem.reason.to_string(),
             })
         });
+        let mut rows: Vec<&MetricRow> = self.rows.iter().collect();
+        // Scripts may select the rows of throughput and latency by their position.
+        rows.sort_by_key(|row| row.statistic.is_fault_time());
+        let mut warnings = self.all_warnings();
+        if let Some(order) = self.order_warning() {
+            warnings.push(format!("{} {}", order.text, order.command));
+        }
         json!({
             "schema_version": SCHEMA_VERSION,
             "compared": compared,
@@ -45,7 +52,7 @@ impl Comparison {
             "alpha": ALPHA,
             "noise": self.noise,
             "sentence": self.sentence(),
-            "rows": self.rows.iter().map(|row| self.row(row)).collect::<Vec<Value>>(),
+            "rows": rows.into_iter().map(|row| self.row(row)).collect::<Vec<Value>>(),
             "stalls": self.stalls.iter().map(|stalls| self.stalls_row(stalls)).collect::<Vec<Value>>(),
             "regression_limit": regressions.map(|check| check.limit),
             "regressions": regressions.map(|check| {
@@ -55,7 +62,7 @@ impl Comparison {
             }),
             "not_judged": regressions.map(|check| &check.not_judged),
             "trend": self.trend.as_ref().map(trend),
-            "warnings": self.all_warnings(),
+            "warnings": warnings,
             "differs": self.other_differences,
             "unpaired": self.unpaired,
             "invalid": self.invalid,
@@ -66,7 +73,7 @@ impl Comparison {
 
     fn row(&self, row: &MetricRow) -> Value {
         let [a, b] = &row.sides;
-        json!({
+        let mut value = json!({
             "workload": row.workload,
             "system": row.system,
             "op": row.op,
@@ -81,11 +88,19 @@ impl Comparison {
             }),
             "paired": row.is_paired(),
             "p": row.difference.and_then(|difference| difference.p()),
-            "p_adjusted": row.difference.and_then(|difference| difference.adjusted_p()),
+            "p_adjusted": row.adjusted_p(),
             "noise": row.difference.map_or(self.noise, |difference| difference.noise),
             "verdict": row.verdict().map_or("untestable", <&str>::from),
             "why": row.untestable_reason(self.letters),
-        })
+        });
+        if let Some(change) = row
+            .absolute_change
+            .filter(|change| change.verdict().is_some())
+        {
+            value["rise"] = estimate(change.rise());
+            value["p"] = json!(change.p());
+        }
+        value
     }
 
     fn stalls_row(&self, stalls: &Stalls) -> Value {
@@ -125,7 +140,9 @@ fn trend(trend: &Trend) -> Value {
         })
     });
     let letter = |index: usize| trend.sides[index].letter;
-    let rows = trend.rows.iter().map(|row| {
+    let mut rows: Vec<&TrendRow> = trend.rows.iter().collect();
+    rows.sort_by_key(|row| row.statistic.is_fault_time());
+    let rows = rows.into_iter().map(|row| {
         let steps = row.steps.iter().map(|step| {
             json!({
                 "at": letter(step.next_side),
@@ -153,8 +170,11 @@ fn trend(trend: &Trend) -> Value {
 fn side(sample: &SideSample) -> Value {
     let mut value = match sample.estimate {
         Some(pooled) => estimate(pooled),
-        None => json!({"value": null}),
+        None => json!({"value": sample.value()}),
     };
+    if sample.limits.is_lower_bound {
+        value["lower_bound"] = json!(true);
+    }
     value["trials"] = json!(sample.count());
     value["trial_s"] = json!(sample.seconds);
     value["trials_beyond_timeout"] = json!(sample.trials_beyond_timeout);

@@ -7,12 +7,12 @@ use crate::compare::pairs::name;
 use crate::compare::rows::{MetricRow, SideSample};
 use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{Step, TrendRow};
-use crate::compare::trial::Statistic;
-use crate::input::op::is_pseudo_operation;
+use crate::compare::trial::{Statistic, is_beside_load};
 use crate::lists::text_if;
-use crate::number::{Number, all_digits, signed_percent};
+use crate::number::{Number, all_digits, sig3, signed_percent};
 use crate::report::document::Cell;
 use crate::report::document::CpuLimitNote;
+use crate::report::wording::fault_times::catch_up_resolution;
 use crate::report::wording::phrases::pluralize;
 use crate::report::wording::steal;
 use crate::stats::{CONFIDENCE, confidence};
@@ -22,6 +22,11 @@ const POOLING_NOTE: &str =
 const NO_HISTOGRAM_NOTE: &str =
     "Where a trial has no histogram, p50 and p99 are geometric means of the trials' percentiles.";
 const DELIVERY_NOTE: &str = "seen: delivery latency, from a send until a member has the message; arrived: the delivery ratio.";
+const FAULT_NOTE: &str =
+    "fault: the mean over trials of the longest write outage, catch-up time or join time.";
+const LOWER_BOUND_NOTE: &str = "> marks a lower bound: a trial ended first.";
+const OTHER_FAULTS_NOTE: &str =
+    "Write outages, catch-up and join times are not compared between different faults.";
 
 /// One statistic of one operation on all sides, of which a trend has more than two.
 pub(super) struct TableLine<'a> {
@@ -44,8 +49,13 @@ impl TableLine<'_> {
         if sample.trials_beyond_timeout > 0 {
             return Cell::BeyondTimeout;
         }
-        let value = sample.estimate.map(|estimate| estimate.value);
-        Cell::number(value.map(|value| self.statistic.in_shown_unit(value)))
+        match sample
+            .value()
+            .map(|value| self.statistic.in_shown_unit(value))
+        {
+            Some(bound) if sample.limits.is_lower_bound => Cell::Text(format!(">{}", sig3(bound))),
+            value => Cell::number(value),
+        }
     }
 }
 
@@ -83,7 +93,7 @@ impl Comparison {
             change: row.change.map(|index| &self.rows[index]),
             steps: &row.steps,
             is_listed: row.is_total
-                || is_pseudo_operation(&row.op)
+                || is_beside_load(&row.op)
                 || row.change.is_some_and(|index| self.is_listed(index)),
         };
         match &self.trend {
@@ -158,6 +168,7 @@ impl Comparison {
         if any_row(|row| row.op == SEEN) {
             lines.push(DELIVERY_NOTE.to_owned());
         }
+        lines.extend(self.fault_notes());
         lines.extend_from_slice(&self.poll_notes);
         if self.pairs.iter().any(|pair| pair.has_cpu_limit) {
             lines.push(CpuLimitNote.sentence());
@@ -175,10 +186,36 @@ impl Comparison {
         lines
     }
 
+    /// Explains the rows of the times after faults, or why there are none.
+    fn fault_notes(&self) -> Vec<String> {
+        let lines = self.lines();
+        let mut notes = Vec::new();
+        if lines.iter().any(|line| line.statistic.is_fault_time()) {
+            notes.push(FAULT_NOTE.to_owned());
+        }
+        if lines
+            .iter()
+            .any(|line| line.statistic == Statistic::CatchUp)
+        {
+            notes.push(catch_up_resolution().sentences);
+        }
+        let mut samples = lines.iter().flat_map(|line| line.values);
+        if samples.any(|sample| sample.limits.is_lower_bound) {
+            notes.push(LOWER_BOUND_NOTE.to_owned());
+        }
+        let unequal = self.pairs.iter().filter(|pair| !pair.has_same_faults);
+        let trials = unequal.flat_map(|pair| pair.sides.iter().flatten());
+        let mut readings = trials.flat_map(|trial| &trial.readings);
+        if readings.any(|reading| reading.statistic.is_fault_time()) {
+            notes.push(OTHER_FAULTS_NOTE.to_owned());
+        }
+        notes
+    }
+
     /// States the confidence of the ranges, if there are any.
     fn confidence_note(&self) -> Option<String> {
         let tested = || self.rows.iter().filter(|row| row.is_tested());
-        let first = tested().min_by_key(|row| row.is_control())?;
+        let first = tested().min_by_key(|row| row.test_group())?;
         let tests = first.difference?.tests;
         let percent = |share: f64| {
             let number = Number {
@@ -189,13 +226,17 @@ impl Comparison {
         };
         let level_text = format!("Ranges are {} % CIs", percent(confidence(tests)));
         let has_null = tested().any(MetricRow::is_control);
+        let fault_note = text_if(
+            tested().any(|row| row.statistic.is_fault_time()),
+            " The times after faults are corrected separately.",
+        );
         let control_note = text_if(
             has_null,
             " The main rows of the control (null) are corrected separately.",
         );
         Some(if tests > 1.0 {
             format!(
-                "{level_text} ({} % jointly: Bonferroni correction for {tests} comparisons).{control_note}",
+                "{level_text} ({} % jointly: Bonferroni correction for {tests} comparisons).{control_note}{fault_note}",
                 percent(CONFIDENCE)
             )
         } else if tested().any(|row| row.pair > 0) {

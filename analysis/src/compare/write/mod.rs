@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `sentence.rs`, `check.rs` | the result in one sentence, without and with a regression check |
 //! | `change.rs` | changes in words |
+//! | `order.rs` | the warning that a trend has reordered its sides |
 //! | `lines.rs` | the lines of the table, and what explains them |
 //! | `terminal.rs` | text with 80 columns |
 //! | `page.rs`, `plot.rs` | a Markdown page with its plot |
@@ -13,6 +14,7 @@ mod change;
 mod check;
 mod json;
 mod lines;
+mod order;
 mod page;
 mod plot;
 mod sentence;
@@ -22,9 +24,10 @@ pub(super) use change::describe_row;
 use telegraft_formats::results::Problem;
 
 use super::comparison::{Compared, Comparison, InvalidRun};
+use super::pairs::name;
 use super::rows::MetricRow;
+use super::trial::is_beside_load;
 use crate::input::data::file_kind;
-use crate::input::op::is_pseudo_operation;
 use crate::lists::{grouped_by, text_if};
 
 impl Comparison {
@@ -39,7 +42,7 @@ impl Comparison {
         let regressions = self.regressions.as_ref();
         let is_quoted = regressions.is_some_and(|check| self.is_quoted(index, check));
         row.is_total
-            || is_pseudo_operation(&row.op)
+            || is_beside_load(&row.op)
             || is_quoted
             || (row.differs() && row.verdict() != total().and_then(MetricRow::verdict))
     }
@@ -47,9 +50,28 @@ impl Comparison {
     /// Returns the facts that may invalidate the comparison, beginning with a change of the
     /// machine.
     fn all_warnings(&self) -> Vec<String> {
-        let mut warnings = [self.distortion_warnings(), self.warnings.clone()].concat();
+        let mut warnings = [
+            self.distortion_warnings(),
+            self.fault_time_warnings(),
+            self.warnings.clone(),
+        ]
+        .concat();
         if let Some(drift) = self.machine_drift(&self.rows) {
             warnings.insert(0, self.describe_drift(drift));
+        }
+        warnings
+    }
+
+    /// Gives each caveat on the times after faults, with its configuration and side.
+    fn fault_time_warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for pair in self.pairs.iter().filter(|pair| pair.has_same_faults) {
+            let configuration = name(&pair.workload, &pair.system);
+            for (caveats, letter) in pair.fault_caveats.iter().zip(self.letters) {
+                for caveat in caveats {
+                    warnings.push(format!("{caveat}: {configuration} ({letter})"));
+                }
+            }
         }
         warnings
     }

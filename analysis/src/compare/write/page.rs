@@ -60,6 +60,10 @@ impl Comparison {
         let texts = |lines: Vec<String>| lines.into_iter().map(Text::plain).collect();
         let mut lead = Section::new("", "");
         lead.paragraph(Text::plain(self.sentence()));
+        if let Some(order) = self.order_warning() {
+            let warning = Text::warning(order.text + " ").then(Text::code(order.command));
+            lead.warnings(vec![warning]);
+        }
         lead.list(texts(self.uncertain_rows()));
         lead.figures(figure);
         lead.list(texts(self.legend()));
@@ -124,10 +128,10 @@ impl Comparison {
         if let Some(reason) = row.untestable_reason(self.letters) {
             return Some(reason);
         }
-        if row
-            .difference
-            .is_some_and(|difference| difference.is_inconclusive())
-        {
+        if row.absolute_change.is_some() {
+            return Some(super::change::result_text(row, self.letters));
+        }
+        if row.is_inconclusive() {
             return Some(super::change::INCONCLUSIVE.to_owned());
         }
         row.verdict().map(|verdict| verdict.to_string())
@@ -157,9 +161,7 @@ impl Comparison {
         let results = [
             difference.map(|difference| signed_percent(difference.ratio.value)),
             difference.and_then(|difference| Some(difference.ratio.interval?.as_changes())),
-            difference
-                .and_then(|difference| difference.adjusted_p())
-                .map(p_value),
+            line.change.and_then(MetricRow::adjusted_p).map(p_value),
             line.change.and_then(|row| self.verdict_text(row)),
             steps.reduce(|earlier, step| format!("{earlier}, {step}")),
             line.change.and_then(MetricRow::ratio_operands_text),

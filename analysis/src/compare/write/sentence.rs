@@ -4,14 +4,14 @@ use telegraft_formats::results::{ELECTION, FIRST_WRITE};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{SEEN, counted};
 
-use super::change::{INCONCLUSIVE, ranges};
+use super::change::{INCONCLUSIVE, TIME_WORDS, absolute_amount, ranges};
 use crate::compare::comparison::{Compared, Comparison};
+use crate::compare::fault_times::AbsoluteChange;
 use crate::compare::pairs::{PairKind, SideWording};
 use crate::compare::rows::MetricRow;
 use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{TrendRow, step_towards};
-use crate::compare::trial::Statistic;
-use crate::input::op::is_pseudo_operation;
+use crate::compare::trial::{Statistic, is_beside_load};
 use crate::lists::{listed, text_if};
 use crate::number::{change_in_words, percent_off, than_or_as};
 use crate::stats::{Estimate, MIN_TRIALS, Verdict};
@@ -305,7 +305,7 @@ impl Comparison {
         let largest = trend
             .rows
             .iter()
-            .filter(|row| row.is_total || is_pseudo_operation(&row.op))
+            .filter(|row| row.is_total || is_beside_load(&row.op))
             .filter_map(first_step)
             .max_by(|one, other| one.weight().total_cmp(&other.weight()));
         let Some(NeighbourStep {
@@ -326,6 +326,7 @@ impl Comparison {
             is_total: row.is_total,
             statistic: row.statistic,
             ratio: ratio.value,
+            absolute: None,
         };
         format!(
             ", but in between, {} {}{}",
@@ -508,14 +509,16 @@ impl Comparison {
 }
 
 impl<'a> ConfigurationRows<'a> {
-    /// Returns the row with the largest difference of this kind. Rows over all operations come
-    /// first.
+    /// Returns the row with the largest difference of this kind. The write outage comes first,
+    /// and then the rows over all operations.
     fn largest_row(&self, verdict: Verdict) -> Option<&'a MetricRow> {
         let rows = self.rows.iter().copied();
         rows.filter(|row| row.verdict() == Some(verdict))
             .max_by(|one, other| {
-                let total = one.is_total.cmp(&other.is_total);
-                total.then(row_weight(one).total_cmp(&row_weight(other)))
+                let rank = |row: &MetricRow| (row.statistic == Statistic::Outage, row.is_total);
+                rank(one)
+                    .cmp(&rank(other))
+                    .then(row_weight(one).total_cmp(&row_weight(other)))
             })
     }
 
@@ -594,11 +597,9 @@ fn main_rows<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> Vec
 /// Whether a row that sums up these configurations has too wide an interval to say that they do not
 /// differ.
 fn is_inconclusive<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> bool {
-    let mut rows = main_rows(groups).into_iter();
-    rows.any(|row| {
-        row.difference
-            .is_some_and(|difference| difference.is_inconclusive())
-    })
+    main_rows(groups)
+        .into_iter()
+        .any(MetricRow::is_inconclusive)
 }
 
 /// Returns the largest factor, in either direction, that the interval of a row allows.
@@ -656,6 +657,11 @@ fn uncertain_text(groups: &[ConfigurationRows<'_>]) -> String {
 }
 
 pub(super) fn row_weight(row: &MetricRow) -> f64 {
+    if let Some(change) = row.absolute_change {
+        // A time of 0 is known only to lie below the threshold.
+        let [a, b] = change.means.map(|mean| mean.max(change.threshold));
+        return (b / a).ln().abs();
+    }
     row.ratio()
         .map_or(0.0, |ratio| weight(row.statistic, ratio))
 }
@@ -666,7 +672,11 @@ fn weight(statistic: Statistic, ratio: Estimate) -> f64 {
     let change = ratio.value.ln().abs();
     match statistic {
         Statistic::OkPerS | Statistic::DeliveryRatio => change * THROUGHPUT_WEIGHT,
-        Statistic::P50 | Statistic::P99 => change,
+        Statistic::P50
+        | Statistic::P99
+        | Statistic::Outage
+        | Statistic::CatchUp
+        | Statistic::JoinTime => change,
     }
 }
 
@@ -678,6 +688,8 @@ pub(super) struct StatisticChange<'a> {
     is_total: bool,
     statistic: Statistic,
     ratio: f64,
+    /// Replaces `ratio`, if the row has none.
+    absolute: Option<AbsoluteChange>,
 }
 
 impl<'a> From<&'a MetricRow> for StatisticChange<'a> {
@@ -687,6 +699,7 @@ impl<'a> From<&'a MetricRow> for StatisticChange<'a> {
             is_total: row.is_total,
             statistic: row.statistic,
             ratio: row.ratio().map_or(1.0, |ratio| ratio.value),
+            absolute: row.absolute_change,
         }
     }
 }
@@ -701,6 +714,13 @@ pub(super) fn predicate(change: StatisticChange<'_>, names: Option<&SideWording>
         Some(names) => format!(" {} {than} {}", names.condition, names.other),
         None => String::new(),
     };
+    if change.statistic.is_fault_time() {
+        let amount = match change.absolute {
+            Some(absolute) => absolute_amount(absolute, change.statistic),
+            None => change_in_words(change.ratio, TIME_WORDS),
+        };
+        return format!("has a {} {amount}{than}", change.statistic.noun());
+    }
     let amount = change_in_words(change.ratio, ["lower", "higher", "much"]);
     format!("has {amount} {}{than}", metric_name(change))
 }

@@ -11,7 +11,7 @@
 //! | `renames.rs` | a user's own names for the values and headings of a table |
 //! | `view.rs`, `command.rs` | the same for a report, with the command that shows the same values |
 
-mod command;
+pub(crate) mod command;
 pub(crate) mod dataset;
 mod notes;
 pub(super) mod plot;

@@ -60,8 +60,8 @@ fn document() -> Document {
 fn refreshed(source: &str) -> Result<String, Vec<LineError>> {
     refresh(source, |request| {
         let plots = request.from.unwrap_or("plots");
-        let link = |name: &str| Ok(format!("{plots}/{name}.svg"));
-        content(&document(), request.kind, request.name, &link).map(|content| content.markdown)
+        let mut link = |figure: &Figure| Ok(format!("{plots}/{}.svg", figure.name));
+        content(&document(), request.kind, request.name, &mut link).map(|content| content.markdown)
     })
 }
 
@@ -220,7 +220,7 @@ fn a_label_with_a_warning_sign_has_a_key_with_and_without_it() {
     document.sections[0].table(table);
     for key in ["t/old/n", "t/⚠ old/n"] {
         let kind = crate::write_up::markers::MarkerKind::Value;
-        let value = content(&document, kind, key, &|_| Ok(String::new()));
+        let value = content(&document, kind, key, &mut |_| Ok(String::new()));
         assert_eq!(value.unwrap().markdown, "123", "{key}");
     }
 }

@@ -83,7 +83,7 @@ fn parses_the_units_of_ycsb() {
     let text = "[READ], 95thPercentileLatency(ms), 4\n[READ], 99thPercentileLatency(ms), 7\n";
     assert_eq!(read_values(text), [entry("read", Statistic::P99, 7_000.0)]);
     let resolution_us = |text: &str| {
-        parse(text).unwrap().runs[0].operations[0].readings(RateWeight::RunLength)[0].resolution_us
+        parse(text).unwrap().runs[0].operations[0].readings(RateWeight::RunLength)[0].resolution
     };
     let in_us = "[READ], 99thPercentileLatency(us), 7000\n";
     let in_buckets = format!("[READ], LatencyVariance(us), 1.2E10\n{in_us}");

@@ -1,0 +1,69 @@
+//! What the author of a write-up must know. The text itself has no notes.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use crate::lists::up_to;
+use crate::report::document::MARK;
+
+/// The most keys that a warning lists.
+const MAX_LISTED_KEYS: usize = 8;
+
+/// A warning about one marker.
+#[derive(Debug, PartialEq)]
+pub struct Warning {
+    /// The name in the marker, and the directory if the marker names one.
+    pub(super) key: String,
+    pub(super) concern: Concern,
+}
+
+#[derive(Debug, PartialEq)]
+pub(super) enum Concern {
+    /// The report marks the value, for these reasons.
+    Marked(Vec<String>),
+    /// The key fits several rows. Each has its own key here, and the first row is used.
+    Ambiguous(Vec<String>),
+    /// The report's file has another plot, so the write-up links to its own `copy`.
+    CopiedPlot { other: PathBuf, copy: PathBuf },
+    /// The linked file has another plot than `command` would write.
+    OutdatedPlot { path: PathBuf, command: String },
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let key = &self.key;
+        match &self.concern {
+            Concern::Marked(reasons) => write!(
+                f,
+                "{MARK} The report marks `{key}`: {}. Say so in your text, or measure again.",
+                reasons.join("; ")
+            ),
+            Concern::Ambiguous(keys) if keys.iter().all(|other| *other == keys[0]) => write!(
+                f,
+                "{MARK} `{key}` fits {} rows, and takes the first. No key tells them apart.",
+                keys.len()
+            ),
+            Concern::Ambiguous(keys) => write!(
+                f,
+                "{MARK} `{key}` fits {} rows, and takes the first. Choose one by its key: {}.",
+                keys.len(),
+                up_to(
+                    MAX_LISTED_KEYS,
+                    keys.iter().map(|key| format!("`{key}`")).collect()
+                )
+            ),
+            Concern::CopiedPlot { other, copy } => write!(
+                f,
+                "note: {} is not the plot of these directories together, so `{key}` links to {}.",
+                other.display(),
+                copy.display()
+            ),
+            Concern::OutdatedPlot { path, command } => write!(
+                f,
+                "{MARK} `{key}` links to {}, which was drawn from other results or by another \
+                 version: `{command}` draws it again.",
+                path.display()
+            ),
+        }
+    }
+}
