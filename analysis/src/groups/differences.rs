@@ -7,7 +7,7 @@ use telegraft_formats::settings::{Setting, Topic};
 use crate::groups::group::Group;
 use crate::groups::pairing::share_directory;
 use crate::groups::settings::{Aspect, Settings};
-use crate::input::system::{asked_for_same_reads, delays_differ, is_null_system};
+use crate::input::system::{asked_for_same_reads, delays_differ, has_system_file, is_null_system};
 use crate::lists::{distinct, listed};
 use crate::number::all_digits;
 
@@ -86,7 +86,19 @@ pub(crate) fn changed<'s>(
 
 /// Whether two groups of a report ran on the same machine and build, and differ only in the `free`
 /// aspects, and within one system perhaps in the length of their trials.
-fn differ_only_in_aspects(one: &Group<'_>, other: &Group<'_>, mut free: Vec<Aspect>) -> bool {
+fn differ_only_in_aspects(one: &Group<'_>, other: &Group<'_>, free: Vec<Aspect>) -> bool {
+    have_same_origin(one, other) && settings_differ_only_in(one, other, free)
+}
+
+/// Whether two groups ran on the same machine and build, and within one system with the same code.
+fn have_same_origin(one: &Group<'_>, other: &Group<'_>) -> bool {
+    let a = one.runs[0];
+    let b = other.runs[0];
+    a.machine_and_build == b.machine_and_build
+        && (a.pool() == b.pool() || a.config().system != b.config().system)
+}
+
+fn settings_differ_only_in(one: &Group<'_>, other: &Group<'_>, mut free: Vec<Aspect>) -> bool {
     let a = one.runs[0];
     let b = other.runs[0];
     // A second system would add columns in the middle of released tables.
@@ -94,9 +106,41 @@ fn differ_only_in_aspects(one: &Group<'_>, other: &Group<'_>, mut free: Vec<Aspe
         free.push(Aspect::Of(Setting::Variant));
     }
     let sides = [one, other].map(|group| (group.config(), &group.settings));
-    a.machine_and_build == b.machine_and_build
-        && (a.pool() == b.pool() || a.config().system != b.config().system)
-        && differ_only_in(sides, &free, Policy::Report)
+    differ_only_in(sides, &free, Policy::Report)
+}
+
+/// Whether `later` measured a user's program as an `earlier` directory did, perhaps with trials of
+/// another length.
+pub(crate) fn repeats(later: &Group<'_>, earlier: &Group<'_>) -> bool {
+    if earlier.directory() >= later.directory() || !has_system_file(later.config()) {
+        return false;
+    }
+    let mut free = vec![Aspect::WarmUp];
+    if later.runs[0].has_other_trial_length(earlier.runs[0]) {
+        free.push(Aspect::Of(Setting::Variant));
+    }
+    settings_differ_only_in(later, earlier, free)
+}
+
+/// Returns those of `all` groups that would add a value to a curve, if they did not come from another
+/// machine, build or directory of a user's program. Plots show them, but they get no ratio.
+pub(crate) fn added_points<'c, 'a>(
+    curve: &[&Group<'_>],
+    along: Setting,
+    all: &'c [Group<'a>],
+) -> Vec<&'c Group<'a>> {
+    let first = curve[0];
+    let is_added = |group: &&Group<'_>| {
+        if along == Setting::System || have_same_origin(first, group) {
+            return false;
+        }
+        let value = along.of(group.config());
+        let free = vec![Aspect::Of(along), Aspect::WarmUp, Aspect::Connections];
+        value.is_some()
+            && curve.iter().all(|point| along.of(point.config()) != value)
+            && settings_differ_only_in(first, group, free)
+    };
+    all.iter().filter(is_added).collect()
 }
 
 /// Like [`differ_only_in_aspects`], for settings.

@@ -86,7 +86,10 @@ fn ratios_are_shown_on_both_sides_of_a_peak_and_null_has_no_peak() {
     let (_dir, draft) = reported(3, &variants);
     assert_has(
         answer(&draft, Question::Sweep),
-        &["from 1 client to 8 clients raises throughput from 2,750 to 11,000 ops/s"],
+        &[
+            "from 1 client to 64 clients raises throughput from 2,750 to 5,500 ops/s",
+            "the best throughput is 11,000 ops/s",
+        ],
     );
     assert_has(
         &draft.report().markdown,
@@ -280,9 +283,9 @@ fn a_curve_saturates_at_the_first_rate_whose_valid_trials_fall_behind() {
     assert_eq!(row["sustained_per_s"].as_f64(), Some(1_000.0), "{row}");
     assert_eq!(row["overloaded_per_s"].as_f64(), Some(2_000.0), "{row}");
     assert_eq!(report["effects"][0]["metric"], "p50_ms");
-    assert_eq!(
-        report["summary"]["answers"][1]["text"],
-        "Throughput keeps up with 1,000 ops/s offered, but not with 2,000."
+    assert_has(
+        report["summary"]["answers"][1]["text"].as_str().unwrap(),
+        &["throughput keeps up with 1,000 ops/s offered, but not with 2,000."],
     );
 }
 

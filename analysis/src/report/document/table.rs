@@ -46,6 +46,8 @@ pub(crate) struct Table {
     /// The indexes of the rows with a fixed offered rate, whose interval says nothing about the
     /// system.
     pub(crate) fixed_rate_rows: Vec<usize>,
+    /// The indexes of the rows that [`Table::brief`] leaves out, in ascending order.
+    pub(crate) file_only_rows: Vec<usize>,
     /// The commands that show the same values, one on each line. Only pages print them.
     pub(crate) command: String,
 }
@@ -381,6 +383,7 @@ impl Table {
             preferred_rows: Vec::new(),
             system_aliases: Vec::new(),
             fixed_rate_rows: Vec::new(),
+            file_only_rows: Vec::new(),
             command: String::new(),
         }
     }

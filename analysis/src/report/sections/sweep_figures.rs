@@ -5,7 +5,7 @@ use telegraft_formats::settings::Setting;
 use super::results::settings::twin_without_fsync;
 use super::results::sweep::command_paths;
 use super::results::{latency, sharing, transports};
-use crate::groups::differences::differ_only_in_replicas;
+use crate::groups::differences::{added_points, differ_only_in_replicas};
 use crate::groups::faults::fault_free;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::key::Key;
@@ -27,9 +27,21 @@ const MIN_CURVE_POINTS: usize = 3;
 
 type Curve<'c, 'a> = Vec<&'c Group<'a>>;
 
+/// Extends the curves by the points from other machines, builds and directories.
+fn with_added_points<'c, 'a>(
+    context: &'c Context<'a>,
+    along: Setting,
+    mut curves: Vec<Curve<'c, 'a>>,
+) -> Vec<Curve<'c, 'a>> {
+    for curve in &mut curves {
+        curve.extend(added_points(curve, along, &context.groups));
+    }
+    curves
+}
+
 /// Plots throughput and response time by a setting.
 pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
-    let mut curves = context.curves(varied);
+    let mut curves = with_added_points(context, varied.setting, context.curves(varied));
     let has_line = curves.iter().any(|curve| measured_points(curve) > 1);
     curves.retain(|curve| has_line && measured_points(curve) > 0);
     // Faults would hide the effect of the number of replicas, and the normal response times of
@@ -135,7 +147,7 @@ fn measured_points(curve: &[&Group<'_>]) -> usize {
 pub(crate) fn outages(context: &Context<'_>) -> Vec<Figure> {
     let mut figures = Vec::new();
     for varied in &context.varied {
-        let mut curves = context.curves(varied);
+        let mut curves = with_added_points(context, varied.setting, context.curves(varied));
         curves.retain(|curve| {
             let with_outage = curve.iter().filter(|group| group.has(Metric::Outage));
             with_outage.count() > 1
@@ -261,7 +273,7 @@ pub(crate) fn client_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Curve<'c, '
 
 /// Plots the response time against the throughput, as the clients grow.
 pub(crate) fn saturation(context: &Context<'_>) -> Option<Figure> {
-    let groups = client_curves(context).concat();
+    let groups = with_added_points(context, Setting::Clients, client_curves(context)).concat();
     let mut layout = layout(&Metric::AchievedPerS.name(), &[Metric::P50]);
     // The plot shows one system, which needs a name if the results have others.
     if !context.curves_of(Setting::System).is_empty() {
@@ -280,6 +292,7 @@ pub(crate) fn saturation(context: &Context<'_>) -> Option<Figure> {
 pub(super) fn by_offered_load(context: &Context<'_>) -> Vec<Figure> {
     let mut curves = context.curves_of(Setting::Rate);
     curves.retain(|curve| curve.len() >= MIN_CURVE_POINTS && !context.source(curve[0]).is_search());
+    let curves = with_added_points(context, Setting::Rate, curves);
     // The plots of searches share this file name, and take the first numbers.
     let sources = context.data.sources.iter();
     let searches = sources.filter(|source| source.is_search()).count();

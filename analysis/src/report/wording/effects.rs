@@ -5,6 +5,8 @@
 
 pub(crate) mod change;
 
+use std::collections::HashSet;
+
 use self::change::{MetricChange, Values};
 use super::cells;
 use crate::groups::pairing::Change;
@@ -231,6 +233,13 @@ impl Curve {
 }
 
 impl Comparison {
+    /// Returns the cells that name the row.
+    fn key(&self) -> ([&str; 3], [String; 2]) {
+        let curve = &self.curve;
+        let names = [&curve.setting, &curve.label, &curve.metric];
+        (names.map(String::as_str), self.labels())
+    }
+
     /// Returns both values of the setting, as readers see them.
     fn labels(&self) -> [String; 2] {
         self.labels_with(MARK)
@@ -316,12 +325,25 @@ pub(crate) fn verdict_at(all: &[Comparison], index: usize) -> Verdict {
 
 /// Returns the table for pages and files.
 pub(crate) fn table(all: &[Comparison]) -> Table {
-    let judged = judge(all);
+    table_after(all, all)
+}
+
+/// Returns a table of the `shown` comparisons. Its files begin with the `fixed` ones, and add the
+/// other shown ones at the end.
+pub(crate) fn table_after(fixed: &[Comparison], shown: &[Comparison]) -> Table {
+    let [fixed_keys, shown_keys]: [HashSet<_>; 2] =
+        [fixed, shown].map(|rows| rows.iter().map(Comparison::key).collect());
+    let mut judged = judge(fixed);
+    let added = judge(shown).into_iter();
+    judged.extend(added.filter(|(row, _)| !fixed_keys.contains(&row.key())));
     let mut table = tabulate(&judged);
     // A write-up's key that names only the setting means the effect along the whole curve.
     for (at, (row, _)) in judged.iter().enumerate() {
         if !row.is_intermediate {
             table.preferred_rows.push(at);
+        }
+        if !shown_keys.contains(&row.key()) {
+            table.file_only_rows.push(at);
         }
     }
     table

@@ -20,7 +20,7 @@ use crate::stats::MIN_TRIALS;
 
 /// How every sentence words [`Change::Small`]. Table cells have the short form, which is the text of
 /// [`Verdict::NoDifferenceSeen`](crate::stats::Verdict::NoDifferenceSeen).
-const NO_SIGNIFICANT_DIFFERENCE: &str = "no significant difference";
+pub(crate) const NO_SIGNIFICANT_DIFFERENCE: &str = "no significant difference";
 
 /// For example `1 run` or `1,200 runs`.
 pub(crate) fn pluralize(number: usize, noun: &str) -> String {

@@ -274,6 +274,16 @@ impl Distinctions {
     /// Names some points of one curve `along` a setting. They have several variants if their trial
     /// lengths differ.
     pub(crate) fn label(&self, points: &[&Group<'_>], along: Option<Setting>) -> String {
+        self.label_with(points, along, &phrase)
+    }
+
+    /// Like [`Self::label`], with another function in place of [`phrase`].
+    pub(crate) fn label_with(
+        &self,
+        points: &[&Group<'_>],
+        along: Option<Setting>,
+        phrase: &dyn Fn(Key, &Group<'_>) -> String,
+    ) -> String {
         let first = points[0];
         let mut keys = self.keys(first);
         keys.retain(|key| Some(*key) != along.map(Key::Of) && key.value(first).is_some());

@@ -1,32 +1,53 @@
-//! The result of an experiment whose question is unknown, in a few sentences. The first screen of a
-//! report and the paper have the same sentences.
+//! The result of an experiment whose question is unknown, in a few sentences. A report and a paper
+//! have the same findings.
 //!
-//! A finding holds values, and only [`Finding::sentence`] words them. It names no cause.
-//! `readings.rs` and `results/sweep/step.rs` choose the values.
+//! A finding holds values, and names no cause. Its caveats are about the quoted values only.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `readings.rs` | chooses the values of each configuration |
+//! | `../results/sweep/step.rs` | chooses the configurations that a finding on a setting compares |
+//! | `names.rs` | the names of configurations |
+//! | `sentence.rs` | the words of each [`Form`] |
 
+pub(crate) mod names;
 mod readings;
+mod sentence;
 
 pub(crate) use readings::common_faults;
+pub(crate) use sentence::{Form, paragraph, paragraph_in};
+use telegraft_formats::settings::Setting;
 
 use super::results::sweep::{self, step};
-use super::results::{capacity, elections, latency};
+use super::results::{capacity, delivery, elections, latency};
+use crate::groups::differences::repeats;
+use crate::groups::faults::has_unknown_outage;
 use crate::groups::group::Group;
+use crate::groups::key::Key;
 use crate::groups::measurement::Measurement;
 use crate::groups::metric::{Metric, PooledValue};
-use crate::lists::{capitalized, distinct, join_non_empty, listed, present, text_if, up_to};
-use crate::report::document::{Cell, Doubt, doubts};
+use crate::input::op::ALL;
+use crate::lists::{present, up_to};
+use crate::report::document::{Doubt, doubts};
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, excluded_runs_note};
+use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::effects::change::MetricChange;
 
 /// The most configurations that a caveat names.
-const MAX_NAMED: usize = 3;
+pub(super) const MAX_NAMED: usize = 3;
+
+/// A sentence has the values of this many configurations. Of more, it has the extremes.
+pub(super) const MAX_READINGS: usize = 6;
 
 /// One result of an experiment.
 pub(crate) struct Finding {
     /// The anchor of the report's section that has the details.
     pub(super) anchor: &'static str,
     pub(super) content: Content,
+    /// The part of the set-up without which the sentence would mislead. Only the short forms have
+    /// it, because the full one stands beside the whole set-up. May be empty.
+    pub(super) qualifiers: String,
     /// What readers must know before they quote the result, as sentences.
     pub(super) caveats: Vec<String>,
 }
@@ -41,7 +62,10 @@ pub(super) enum Content {
         by_metric: Vec<Vec<Reading>>,
     },
     /// The answer of a section, which already says all.
-    Answer(String),
+    Answer {
+        full: String,
+        short: String,
+    },
 }
 
 /// Two values of one setting, and what changes between them.
@@ -51,10 +75,19 @@ pub(super) struct Step {
     /// The values of the other swept settings. May be empty.
     pub(super) conditions: String,
     pub(super) changes: Vec<MetricChange>,
-    /// A point that is significantly better than both sides.
-    pub(super) best: Option<Reading>,
+    /// The metrics of each further value that has no order. None of the lists is empty.
+    pub(super) others: Vec<Vec<Reading>>,
+    /// The points that are significantly better or worse than both sides.
+    pub(super) extremes: Vec<(Extreme, Reading)>,
     /// The clause on where an open loop saturates.
     pub(super) saturation: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, strum::Display)]
+#[strum(serialize_all = "lowercase")]
+pub(super) enum Extreme {
+    Best,
+    Worst,
 }
 
 /// One metric of one configuration.
@@ -65,11 +98,28 @@ pub(super) struct Reading {
     pub(super) label: String,
 }
 
+impl Reading {
+    /// Reads the value that the tables show.
+    pub(super) fn new(group: &Group<'_>, metric: Metric, label: String) -> Reading {
+        let with_usable_runs = group.with_usable_invalid_runs(metric);
+        let counted = with_usable_runs.as_ref().unwrap_or(group);
+        let mut measured = counted.measure(ALL, metric);
+        if metric == Metric::Outage && has_unknown_outage(group) {
+            measured.pooled = PooledValue::Missing;
+        }
+        Reading {
+            metric,
+            measured,
+            label,
+        }
+    }
+}
+
 /// Returns the findings of an experiment, the main one first. There is none without a valid run.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Finding> {
     // The probes of a search are no sweep of rates, and none of them is its result.
-    if let Some(highest_rates) = capacity::answer(context) {
-        return vec![Finding::from_answer("speed", highest_rates, Vec::new())];
+    if let Some(highest_rates) = highest_rates(context) {
+        return vec![highest_rates];
     }
     let mut all = present([readings::recovery(context)]);
     if !context.is_sweep() {
@@ -88,24 +138,31 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Finding> {
         group.included_runs.is_empty() && group.with_usable_invalid_runs(metric).is_none()
     };
     let (failed, measured): (Vec<_>, Vec<_>) =
-        sweep::groups(context).into_iter().partition(lacks_results);
+        covered_groups(context).into_iter().partition(lacks_results);
     let subject = &context.data.subject;
     if let Some(first) = all.first_mut() {
         if subject.is_program() && !measured.iter().any(|group| context.is_subject(group)) {
             // ⚠ Another system's result must not read as that of a user's program.
             let sentence = format!("The program {} has no valid run.", subject.name());
-            return vec![Finding::from_answer(first.anchor, sentence, Vec::new())];
+            return vec![Finding::from_sentence(first.anchor, sentence)];
         }
         first.caveats.extend(missing_results(context, &failed));
     }
     all
 }
 
+/// Returns the configurations that findings are about. If a user's program was measured again, the
+/// first directory counts.
+fn covered_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let all = sweep::groups(context);
+    let mut covered = all.clone();
+    covered.retain(|group| !all.iter().any(|earlier| repeats(group, earlier)));
+    covered
+}
+
 /// Names the configurations without a valid run. The end at which a sweep broke down may be its result.
 fn missing_results(context: &Context<'_>, failed: &[&Group<'_>]) -> Option<String> {
-    let labels = failed
-        .iter()
-        .map(|group| sweep::label(context, &[group], None));
+    let labels = failed.iter().map(|group| names::label(context, group));
     let labels = up_to(MAX_NAMED, labels.collect());
     (!labels.is_empty()).then(|| format!("There is no valid run with {labels}."))
 }
@@ -121,23 +178,63 @@ pub(super) fn beyond_answers(context: &Context<'_>) -> Vec<Finding> {
     }
 }
 
+fn highest_rates(context: &Context<'_>) -> Option<Finding> {
+    let full = capacity::answer(context)?;
+    let short = capacity::short_answer(context)?;
+    let probes = sweep::groups(context);
+    Some(Finding {
+        anchor: "speed",
+        content: Content::Answer { full, short },
+        qualifiers: qualifiers(context, &probes, &[], &[]),
+        caveats: Vec::new(),
+    })
+}
+
 fn election_times(context: &Context<'_>) -> Option<Finding> {
     let answer = elections::answer(context)?;
-    let groups = context.select(Group::has_elections).into_iter();
-    let doubts: Vec<_> = groups.flat_map(cells::election_doubts).collect();
-    let caveats = doubts::sentences(&doubts);
-    Some(Finding::from_answer("elections", answer, caveats))
+    let quoted = elections::quoted(context);
+    let mut named = Setting::ALL.to_vec();
+    named.retain(|setting| setting.is_condition() || *setting == Setting::ElectionTimeout);
+    let doubts = quoted.iter().copied().flat_map(cells::election_doubts);
+    Some(Finding {
+        qualifiers: qualifiers(context, &quoted, &named, &[]),
+        caveats: doubts::sentences(&doubts.collect::<Vec<_>>()),
+        ..Finding::from_sentence("elections", answer)
+    })
 }
 
 fn delivery_latency(context: &Context<'_>) -> Option<Finding> {
-    let answer = latency::deliveries(context)?;
-    let caveats = marks(&context.select(|group| group.has(Metric::DeliveryLatency)));
-    Some(Finding::from_answer("latency", answer, caveats))
+    let directory = latency::main_group(context)?.directory();
+    let full = delivery::answer(context, directory)?;
+    let short = delivery::short_answer(context, directory)?;
+    let quoted = delivery::quoted(context, directory);
+    Some(Finding {
+        anchor: "latency",
+        content: Content::Answer { full, short },
+        qualifiers: qualifiers(context, &quoted, &[], &[]),
+        caveats: marks(context, &quoted),
+    })
+}
+
+/// Returns the [`Finding::qualifiers`] of a sentence that gives these `metrics`. The sentence names
+/// the `named` settings itself, and whatever tells the configurations apart.
+pub(super) fn qualifiers(
+    context: &Context<'_>,
+    quoted: &[&Group<'_>],
+    named: &[Setting],
+    metrics: &[Metric],
+) -> String {
+    let mut shown: Vec<Key> = named.iter().copied().map(Key::Of).collect();
+    for group in quoted {
+        shown.extend(context.distinctions.keys(group));
+    }
+    let description = Description::new(context, quoted, &Scope::of_keys(shown.clone()));
+    description.qualifiers(&shown, metrics.contains(&Metric::AchievedPerS))
 }
 
 /// Gives the reasons why the tables mark the values of the `quoted` configurations.
-pub(super) fn marks(quoted: &[&Group<'_>]) -> Vec<String> {
-    marks_with(quoted, &cells::doubts(quoted))
+pub(super) fn marks(context: &Context<'_>, quoted: &[&Group<'_>]) -> Vec<String> {
+    marks_with(quoted, &names::doubts(context, quoted))
 }
 
 fn marks_with(quoted: &[&Group<'_>], doubts: &[Doubt]) -> Vec<String> {
@@ -148,90 +245,17 @@ fn marks_with(quoted: &[&Group<'_>], doubts: &[Doubt]) -> Vec<String> {
     sentences
 }
 
-/// Joins the sentences of several findings. Their caveats follow, each once.
-pub(crate) fn paragraph(findings: &[Finding]) -> String {
-    let caveats = findings.iter().flat_map(|finding| finding.caveats.clone());
-    let sentences = findings.iter().map(Finding::sentence);
-    join_non_empty(sentences.chain(distinct(caveats)), " ")
-}
-
 impl Finding {
-    pub(super) fn from_answer(anchor: &'static str, answer: String, caveats: Vec<String>) -> Self {
+    /// Returns a finding whose sentence is the same in all forms.
+    pub(super) fn from_sentence(anchor: &'static str, sentence: String) -> Self {
         Finding {
             anchor,
-            content: Content::Answer(answer),
-            caveats,
+            content: Content::Answer {
+                full: sentence.clone(),
+                short: sentence,
+            },
+            qualifiers: String::new(),
+            caveats: Vec::new(),
         }
-    }
-
-    /// Returns the sentence, followed by its caveats.
-    pub(crate) fn text(&self) -> String {
-        paragraph(std::slice::from_ref(self))
-    }
-
-    pub(super) fn sentence(&self) -> String {
-        match &self.content {
-            Content::Step(step) => step.sentence(),
-            Content::Readings { faults, by_metric } => {
-                let after = faults.as_ref().map(|faults| format!("after {faults}, "));
-                let clauses: Vec<String> = by_metric.iter().map(|list| clause(list)).collect();
-                capitalized(&(after.unwrap_or_default() + &clauses.join(", and ") + "."))
-            }
-            Content::Answer(answer) => answer.clone(),
-        }
-    }
-}
-
-impl Step {
-    fn sentence(&self) -> String {
-        let [from, to] = &self.sides;
-        let conditions = text_if(
-            !self.conditions.is_empty(),
-            format!(" ({})", self.conditions),
-        );
-        let predicates: Vec<String> = self.changes.iter().map(MetricChange::predicate).collect();
-        let change = format!(
-            "Going from {from} to {to}{conditions} {}",
-            predicates.join(", and ")
-        );
-        let best = self.best.as_ref().map(|best| {
-            let metric = best.metric.header();
-            format!("the best {metric} is {}", best.phrase())
-        });
-        present([Some(change), best, self.saturation.clone()]).join("; ") + "."
-    }
-}
-
-/// Gives one metric of some configurations.
-fn clause(readings: &[Reading]) -> String {
-    if readings.iter().all(Reading::is_without_outage) {
-        return "writes continue without an outage".to_owned();
-    }
-    let values = listed(readings.iter().map(Reading::phrase), "and");
-    format!("the {} is {values}", readings[0].metric.header())
-}
-
-impl Reading {
-    fn is_without_outage(&self) -> bool {
-        let value = self.measured.pooled.known().map(|estimate| estimate.value);
-        self.metric == Metric::Outage && value == Some(0.0)
-    }
-
-    /// For example `945 ms (95 % CI 610–1,460) with 3 replicas`.
-    fn phrase(&self) -> String {
-        let unit = self.metric.unit();
-        let [_, interval] = cells::measurement(&self.measured);
-        let value = match self.measured.pooled {
-            PooledValue::Known(estimate) if self.measured.is_lower_bound => {
-                format!("over {} {unit}", cells::rounded(estimate).rounded_down())
-            }
-            PooledValue::Known(estimate) => format!("{} {unit}", cells::rounded(estimate)),
-            PooledValue::BeyondTimeout => "beyond the timeout".to_owned(),
-            PooledValue::Zero | PooledValue::Missing => "unknown".to_owned(),
-        };
-        let has_interval = interval != Cell::Unknown;
-        value
-            + &text_if(has_interval, format!(" (95 % CI {})", interval.shown()))
-            + &text_if(!self.label.is_empty(), format!(" with {}", self.label))
     }
 }

@@ -2,33 +2,45 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::{Content, Finding, Reading, marks_with};
+use super::{Content, Finding, MAX_READINGS, Reading};
+use super::{covered_groups, marks_with, names, qualifiers};
 use crate::groups::distortion::Distortion;
 use crate::groups::faults::{any_lost_quorum, has_unknown_outage};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
-use crate::groups::metric::{Metric, PooledValue};
-use crate::input::op::ALL;
+use crate::groups::metric::Metric;
 use crate::input::run::Run;
-use crate::lists::{listed, present, span, text_if};
+use crate::lists::{present, span};
 use crate::number::sig3;
 use crate::report::sections::results::{failover, sweep};
 use crate::report::wording::context::Context;
-use crate::report::wording::{cells, cpu_limit, election_timeouts, fault_times, phrases};
-
-/// A sentence has the values of this many configurations. Of more, it has the two extremes.
-const MAX_READINGS: usize = 6;
+use crate::report::wording::{cpu_limit, election_timeouts, fault_times, phrases};
 
 const SEVERAL_FAULTS: &str = "A trial with several faults counts with its longest time.";
 
 const EXTREMES: &str = "These are the lowest and the highest values; the tables have all.";
+
+/// The values that a sentence gives.
+struct Selection<'c, 'a> {
+    /// The readings of each metric that was measured. There is at least one.
+    by_metric: Vec<Vec<Reading>>,
+    /// The configurations of these readings.
+    quoted: Vec<&'c Group<'a>>,
+    has_only_extremes: bool,
+}
 
 /// Gives the outage, the catch-up time and the join time of each configuration with faults.
 pub(super) fn recovery(context: &Context<'_>) -> Option<Finding> {
     let mut groups = measured_groups(context);
     groups.retain(|group| group.has_faults());
     let metrics = [Metric::Outage, Metric::CatchUp, Metric::JoinTime];
-    let mut by_metric = readings(context, &groups, &metrics)?;
+    let selection = Selection::new(context, &groups, &metrics)?;
+    let mut caveats = selection.caveats(context);
+    let Selection {
+        mut by_metric,
+        quoted,
+        ..
+    } = selection;
     let faults = common_faults(&groups);
     // Beside its control, a configuration needs no other name than its faults.
     if faults.is_some()
@@ -39,20 +51,22 @@ pub(super) fn recovery(context: &Context<'_>) -> Option<Finding> {
             reading.label.clear();
         }
     }
-    let mut with_outage = groups.clone();
+    let mut with_outage = quoted.clone();
     with_outage.retain(|group| group.has(Metric::Outage));
 
-    let mut caveats = caveats(&groups);
-    if groups.iter().copied().any(failover::has_several_faults) {
+    if quoted.iter().copied().any(failover::has_several_faults) {
         caveats.push(SEVERAL_FAULTS.to_owned());
     }
-    caveats.extend(failover::lost_quorum_for_abstract(context));
-    caveats.extend(unknown_outages(&groups));
-    caveats.extend(early_leaders(context, &with_outage));
+    caveats.extend(failover::lost_quorum(context, &with_outage));
+    caveats.extend(unknown_outages(&quoted));
+    let labelled = with_outage
+        .iter()
+        .map(|&group| (names::label(context, group), group));
+    caveats.extend(failover::early_leaders(labelled));
     with_outage.retain(|group| failover::is_outage(group));
     let timeouts = election_timeouts::phrase(&with_outage);
     caveats.extend(timeouts.map(|timeouts| phrases::capitalized(&timeouts) + "."));
-    caveats.extend(timing_notes(&groups));
+    caveats.extend(timing_notes(&quoted));
     Some(Finding {
         anchor: if by_metric[0][0].metric == Metric::JoinTime {
             "growth"
@@ -60,64 +74,79 @@ pub(super) fn recovery(context: &Context<'_>) -> Option<Finding> {
             "failover"
         },
         content: Content::Readings { faults, by_metric },
+        qualifiers: qualifiers(context, &quoted, &[Setting::Fault], &metrics),
         caveats,
     })
 }
 
 /// Gives the throughput and the p50 latency of each configuration.
 pub(super) fn load(context: &Context<'_>) -> Option<Finding> {
-    let groups = measured_groups(context);
-    let by_metric = readings(context, &groups, &[Metric::AchievedPerS, Metric::P50])?;
-    let mut caveats = caveats(&groups);
-    caveats.extend(cpu_limit::note(&groups).map(|note| note.sentence()));
+    let metrics = [Metric::AchievedPerS, Metric::P50];
+    let selection = Selection::new(context, &measured_groups(context), &metrics)?;
+    let mut caveats = selection.caveats(context);
+    caveats.extend(cpu_limit::note(&selection.quoted).map(|note| note.sentence()));
     Some(Finding {
         anchor: "speed",
+        qualifiers: qualifiers(context, &selection.quoted, &[], &metrics),
         content: Content::Readings {
             faults: None,
-            by_metric,
+            by_metric: selection.by_metric,
         },
         caveats,
     })
 }
 
 fn measured_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let mut groups = sweep::groups(context);
+    let mut groups = covered_groups(context);
     groups.retain(|group| !group.included_runs.is_empty());
     groups
 }
 
-/// Returns the readings of each metric that was measured; `None` if none was.
-fn readings(
-    context: &Context<'_>,
-    groups: &[&Group<'_>],
-    metrics: &[Metric],
-) -> Option<Vec<Vec<Reading>>> {
-    let mut by_metric = Vec::new();
-    for &metric in metrics {
-        let measured = groups.iter().filter(|group| group.has(metric));
-        let mut all: Vec<Reading> = measured
-            .map(|group| reading(context, group, metric))
-            .collect();
-        if groups.len() > MAX_READINGS && all.len() > 2 {
-            all.sort_by(|a, b| rank(a).total_cmp(&rank(b)));
-            all.drain(1..all.len() - 1);
+impl<'c, 'a> Selection<'c, 'a> {
+    /// Returns `None` if none of the `metrics` was measured.
+    fn new(context: &Context<'_>, groups: &[&'c Group<'a>], metrics: &[Metric]) -> Option<Self> {
+        let has_only_extremes = groups.len() > MAX_READINGS;
+        let mut by_metric = Vec::new();
+        let mut chosen = Vec::new();
+        for &metric in metrics {
+            let mut all = Vec::new();
+            for &group in groups.iter().filter(|group| group.has(metric)) {
+                let label = names::label(context, group);
+                all.push((group, Reading::new(group, metric, label)));
+            }
+            if has_only_extremes && all.len() > 2 {
+                all.sort_by(|(_, a), (_, b)| rank(a).total_cmp(&rank(b)));
+                all.drain(1..all.len() - 1);
+            }
+            let (groups, readings): (Vec<_>, Vec<_>) = all.into_iter().unzip();
+            chosen.extend(groups);
+            if !readings.is_empty() {
+                by_metric.push(readings);
+            }
         }
-        if !all.is_empty() {
-            by_metric.push(all);
-        }
+        let mut quoted = groups.to_vec();
+        quoted.retain(|group| chosen.contains(group));
+        (!by_metric.is_empty()).then_some(Selection {
+            by_metric,
+            quoted,
+            has_only_extremes,
+        })
     }
-    (!by_metric.is_empty()).then_some(by_metric)
-}
 
-fn reading(context: &Context<'_>, group: &Group<'_>, metric: Metric) -> Reading {
-    let mut measured = group.measure(ALL, metric);
-    if metric == Metric::Outage && has_unknown_outage(group) {
-        measured.pooled = PooledValue::Missing;
-    }
-    Reading {
-        metric,
-        measured,
-        label: sweep::label(context, &[group], None),
+    fn caveats(&self, context: &Context<'_>) -> Vec<String> {
+        let mut caveats = Vec::new();
+        if self.has_only_extremes {
+            caveats.push(EXTREMES.to_owned());
+        }
+        let trials = self.quoted.iter().map(|group| group.included_runs.len());
+        if let Some(trials) = trials.min().and_then(phrases::few_trials) {
+            caveats.push(format!("A value from {trials} has no CI."));
+        }
+        let mut doubts = names::doubts(context, &self.quoted);
+        // The finding on faults has a whole sentence on that.
+        doubts.retain(|doubt| doubt.distortion != Distortion::LostQuorum);
+        caveats.extend(marks_with(&self.quoted, &doubts));
+        caveats
     }
 }
 
@@ -125,22 +154,6 @@ fn reading(context: &Context<'_>, group: &Group<'_>, metric: Metric) -> Reading 
 fn rank(reading: &Reading) -> f64 {
     let known = reading.measured.pooled.known();
     known.map_or(f64::INFINITY, |estimate| estimate.value)
-}
-
-fn caveats(groups: &[&Group<'_>]) -> Vec<String> {
-    let mut caveats = Vec::new();
-    if groups.len() > MAX_READINGS {
-        caveats.push(EXTREMES.to_owned());
-    }
-    let fewest = groups.iter().map(|group| group.included_runs.len()).min();
-    if let Some(trials) = fewest.and_then(phrases::few_trials) {
-        caveats.push(format!("A value from {trials} has no CI."));
-    }
-    let mut doubts = cells::doubts(groups);
-    // The finding on faults has a whole sentence on that.
-    doubts.retain(|doubt| doubt.distortion != Distortion::LostQuorum);
-    caveats.extend(marks_with(groups, &doubts));
-    caveats
 }
 
 /// Gives the gaps in writes that could not be judged.
@@ -152,17 +165,6 @@ fn unknown_outages(groups: &[&Group<'_>]) -> Option<String> {
     Some(format!(
         "{reason} The longest gap in writes was {range} ms."
     ))
-}
-
-/// Says where an outage lasted much longer than its election.
-fn early_leaders(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
-    let times = groups.iter().filter_map(|group| {
-        let ms = sig3(failover::early_leader_ms(group)?);
-        let label = sweep::label(context, &[group], None);
-        Some(format!("{ms} ms") + &text_if(!label.is_empty(), format!(" with {label}")))
-    });
-    let times = listed(times, "and");
-    (!times.is_empty()).then(|| format!("A new leader was detected after {times}."))
 }
 
 /// Says what the benchmark's own waits add to the times, or take from them.

@@ -77,7 +77,8 @@ pub(super) fn rate_doubts(name: &str, capacity: &Capacity<'_>) -> Vec<Doubt> {
     capacity.distortions().into_iter().map(doubt).collect()
 }
 
-fn sentence(name: &str, capacity: &Capacity<'_>) -> String {
+/// With `is_short`, the other estimates are named only if they are far apart.
+fn sentence(name: &str, capacity: &Capacity<'_>, is_short: bool) -> String {
     let met = |rate| format!("{} ops/s meet the SLO", all_digits(rate));
     let mut text = match (capacity.rate_per_s(), capacity.cap()) {
         _ if capacity.searches.is_empty() => {
@@ -88,8 +89,9 @@ fn sentence(name: &str, capacity: &Capacity<'_>) -> String {
         (Some(rate), None) => format!("up to {}.", met(rate)),
         (Some(rate), Some(cap)) => format!("at least {}; {cap}.", met(rate)),
     };
-    // With several configurations, the table gives the range, so only unstable ones need this.
-    if capacity.searches.len() > 1 && (name.is_empty() || capacity.is_unstable()) {
+    // With several configurations, the table gives the range.
+    let has_precision = name.is_empty() && !is_short;
+    if capacity.searches.len() > 1 && (has_precision || capacity.is_unstable()) {
         text += &format!(
             " This is the median of {} estimates, which are {}{}.",
             capacity.searches.len(),
@@ -97,9 +99,7 @@ fn sentence(name: &str, capacity: &Capacity<'_>) -> String {
             text_if(capacity.is_unstable(), ", so it is unstable")
         );
     }
-    if name.is_empty()
-        && let Some(failing) = capacity.lowest_failing_per_s()
-    {
+    if has_precision && let Some(failing) = capacity.lowest_failing_per_s() {
         let estimate = if capacity.searches.len() == 1 {
             "only"
         } else {
@@ -134,6 +134,15 @@ fn sentence(name: &str, capacity: &Capacity<'_>) -> String {
 
 /// Gives the highest rate of each configuration, and the SLO.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
+    sentences(context, false)
+}
+
+/// Like [`answer`], without the precision of a stable result.
+pub(crate) fn short_answer(context: &Context<'_>) -> Option<String> {
+    sentences(context, true)
+}
+
+fn sentences(context: &Context<'_>, is_short: bool) -> Option<String> {
     let Capacities {
         configurations,
         slo,
@@ -141,7 +150,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     } = Capacities::new(context);
     let sentences = configurations
         .iter()
-        .map(|(name, capacity)| sentence(name, capacity));
+        .map(|(name, capacity)| sentence(name, capacity, is_short));
     if configurations.is_empty() {
         return None;
     }

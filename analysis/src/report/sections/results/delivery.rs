@@ -6,7 +6,7 @@ use telegraft_formats::results::LatencyUs;
 
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, Replicas};
-use crate::groups::pairing::difference;
+use crate::groups::pairing::{Change, Difference, difference};
 use crate::input::op::{SEND, delivery};
 use crate::input::run::{P50, P99, sum};
 use crate::lists::text_if;
@@ -15,7 +15,7 @@ use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
 use crate::report::wording::fault_times;
-use crate::report::wording::phrases::insignificant_change;
+use crate::report::wording::phrases::{NO_SIGNIFICANT_DIFFERENCE, insignificant_change};
 use crate::report::wording::varied::label_among;
 
 const CAPTION: &str = "\
@@ -55,11 +55,11 @@ pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>, directory: usize) -> Vec<
     context.select(|group| has_deliveries(group) && group.directory() == directory)
 }
 
-/// Gives the lowest and the highest median of a directory, and says if they may differ by chance.
-pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> {
+/// Returns the lowest and the highest median of a directory, or its only one.
+fn extremes<'c, 'a>(context: &'c Context<'a>, directory: usize) -> Vec<Median<'c, 'a>> {
     let groups = groups(context, directory);
     let mut medians = Vec::new();
-    for group in &groups {
+    for &group in &groups {
         let (us, time) = match cells::response(group, &delivery(), P50) {
             LatencyUs::Known(us) => (us, format!("{} ms", sig3(ms(us)))),
             LatencyUs::BeyondTimeout => (u64::MAX, "longer than the run".to_owned()),
@@ -70,24 +70,53 @@ pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> 
         medians.push(Median { group, us, text });
     }
     medians.sort_by_key(|median| median.us);
-    let range = match &medians[..] {
+    if medians.len() > 2 {
+        medians.drain(1..medians.len() - 1);
+    }
+    medians
+}
+
+/// Returns the configurations whose values [`answer`] gives.
+pub(crate) fn quoted<'c, 'a>(context: &'c Context<'a>, directory: usize) -> Vec<&'c Group<'a>> {
+    let medians = extremes(context, directory).into_iter();
+    medians.map(|median| median.group).collect()
+}
+
+/// Gives the lowest and the highest median of a directory, and says if they may differ by chance.
+pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> {
+    sentence(&extremes(context, directory), insignificant_change)
+}
+
+/// Like [`answer`], without a confidence interval.
+pub(crate) fn short_answer(context: &Context<'_>, directory: usize) -> Option<String> {
+    sentence(
+        &extremes(context, directory),
+        |difference| match difference.change() {
+            Change::Untested | Change::Significant(_) => None,
+            Change::Inconclusive(_) => Some("an inconclusive change".to_owned()),
+            Change::Negligible(_) | Change::Small(_) => Some(NO_SIGNIFICANT_DIFFERENCE.to_owned()),
+        },
+    )
+}
+
+/// `doubt` words a difference that is not significant.
+fn sentence(
+    extremes: &[Median<'_, '_>],
+    doubt: fn(Difference) -> Option<String>,
+) -> Option<String> {
+    let range = match extremes {
         [] => return None,
         [only] => format!("is {}", only.text),
         [lowest, .., highest] => {
-            let caveat = caveat(lowest.group, highest.group).unwrap_or_default();
+            let metric = Metric::DeliveryLatency;
+            let change = difference(highest.group, lowest.group, &delivery(), metric);
+            let caveat = change
+                .and_then(doubt)
+                .map_or(String::new(), |doubt| format!("; trials show {doubt}"));
             format!("ranges from {} to {}{caveat}", lowest.text, highest.text)
         }
     };
     Some(format!("Median end-to-end delivery latency {range}."))
-}
-
-/// Returns a clause with the confidence interval if the difference is not significant.
-fn caveat(lowest: &Group<'_>, highest: &Group<'_>) -> Option<String> {
-    let difference = difference(highest, lowest, &delivery(), Metric::DeliveryLatency)?;
-    Some(format!(
-        "; trials show {}",
-        insignificant_change(difference)?
-    ))
 }
 
 /// Warns if online members never got some messages.

@@ -249,25 +249,38 @@ pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
     context.groups.iter().all(Group::has_elections)
 }
 
+/// Returns the configurations that the answer covers, from the fastest to the slowest. They have
+/// the cluster of the first directory's last configuration.
+fn main_curve<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
+    let mut curve = keep_first_directory(by_configuration(context), |elections| {
+        elections.group.directory()
+    });
+    if let Some(reference) = curve.last().map(|elections| elections.group) {
+        curve.retain(|elections| is_same_cluster(elections.group, reference));
+    }
+    curve.sort_by(|a, b| a.median_ms().total_cmp(&b.median_ms()));
+    curve
+}
+
+/// Returns the configurations whose values [`answer`] gives.
+pub(crate) fn quoted<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let curve = main_curve(context);
+    let ends = curve.first().into_iter().chain(curve.last());
+    distinct(ends.map(|elections| elections.group))
+}
+
 /// Gives the range of the medians over the timeouts of the last configuration's cluster, and counts
 /// its elections that did not end.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let all = keep_first_directory(by_configuration(context), |elections| {
-        elections.group.directory()
-    });
-    let reference = all.last()?.group;
-    let mut curve: Vec<_> = all
-        .iter()
-        .filter(|elections| is_same_cluster(elections.group, reference))
-        .collect();
-    curve.sort_by(|a, b| a.median_ms().total_cmp(&b.median_ms()));
-    let time = match curve[..] {
+    let curve = main_curve(context);
+    let reference = curve.first()?.group;
+    let time = match &curve[..] {
         [fastest, .., slowest] => {
             format!("{} to {}", fastest.median_phrase(), slowest.median_phrase())
         }
         _ => curve.first()?.median_phrase(),
     };
-    let without_winner = match curve.iter().copied().map(Elections::without_winner).sum() {
+    let without_winner = match curve.iter().map(Elections::without_winner).sum() {
         0 => String::new(),
         without_winner => format!(
             " {} of {} had no winner within the time limit.",

@@ -12,6 +12,7 @@ use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, present, span, text_if};
 use crate::number::{Number, sig3, spread};
 use crate::report::document::{Cell, Column, Role, Table, TableId, Text, are_unknown};
+use crate::report::sections::finding::names;
 use crate::report::wording::cells::{self, estimate, rounded};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
 pub(crate) use crate::report::wording::outages::{
@@ -328,17 +329,34 @@ pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
 
 /// Names the configurations that lost their quorum, if any did.
 pub(crate) fn lost_quorum_for_abstract(context: &Context<'_>) -> Option<String> {
-    let mut groups = with_faults(context).concat();
-    groups.retain(|group| any_lost_quorum(group));
-    let mut sizes = distinct(groups.iter().map(|group| group.config().replicas));
-    sizes.sort_unstable();
-    if sizes.is_empty() {
-        return None;
+    lost_quorum(context, &with_faults(context).concat())
+}
+
+/// Says with which cluster sizes the `quoted` configurations lost their quorum. If the results have
+/// several schedules of faults, it names those that caused the loss.
+pub(crate) fn lost_quorum(context: &Context<'_>, quoted: &[&Group<'_>]) -> Option<String> {
+    let all = context.select(|group| group.has(Metric::Outage));
+    let has_several_schedules = Setting::Fault.varies(all.iter().map(|group| group.config()));
+    let name = |group: &Group<'_>| {
+        if has_several_schedules && !group.is_stress() {
+            names::fault(context, group)
+        } else {
+            "the faults".to_owned()
+        }
+    };
+    let lost = quoted.iter().filter(|group| any_lost_quorum(group));
+    let mut clauses = Vec::new();
+    for same_faults in grouped_by(lost, |group| name(group)) {
+        let mut sizes = distinct(same_faults.iter().map(|group| group.config().replicas));
+        sizes.sort_unstable();
+        clauses.push(format!(
+            "with {} replicas, {} caused a loss of quorum",
+            listed(sizes, "and"),
+            name(same_faults[0])
+        ));
     }
-    Some(format!(
-        "With {} replicas, the faults caused a loss of quorum, and the results include that time.",
-        listed(sizes, "and")
-    ))
+    let clauses = phrases::capitalized(&clauses.join("; "));
+    (!clauses.is_empty()).then(|| clauses + ", and the results include that time.")
 }
 
 /// Compares the subject with the systems that had the same faults.
@@ -504,18 +522,27 @@ fn trial_range_note(groups: &[&Group<'_>]) -> Option<String> {
     Some(format!("Single trials had {} ms.", span(outages_ms, sig3)?))
 }
 
-/// Says where the outages of two compared configurations lasted much longer than their elections.
-/// Each side has a phrase that follows "with", and each sentence follows a space.
-pub(super) fn client_wait_notes(sides: [(&str, &Group<'_>); 2]) -> String {
-    let leaders = sides.iter().filter_map(|(name, group)| {
-        Some(format!("{} ms with {name}", sig3(early_leader_ms(group)?)))
+/// Says where outages lasted much longer than their elections. Each group has a name that follows
+/// "with", or an empty one.
+pub(crate) fn early_leaders<'g>(
+    named: impl IntoIterator<Item = (String, &'g Group<'g>)>,
+) -> Option<String> {
+    let times = named.into_iter().filter_map(|(name, group)| {
+        let ms = sig3(early_leader_ms(group)?);
+        Some(format!("{ms} ms") + &text_if(!name.is_empty(), format!(" with {name}")))
     });
-    let leaders = listed(leaders, "and");
+    let times = listed(times, "and");
+    (!times.is_empty()).then(|| format!("A new leader was detected after {times}."))
+}
+
+/// Says what the clients' waits add to the outages of two compared configurations. Each side has a
+/// phrase that follows "with".
+pub(super) fn client_wait_notes(sides: [(&str, &Group<'_>); 2]) -> String {
+    let leaders = early_leaders(sides.map(|(name, group)| (name.to_owned(), group)));
     let waits = sides
         .iter()
         .filter_map(|(_, group)| retry_timeout_note(group));
-    let sentence = format!(" A new leader was detected after {leaders}.");
-    text_if(!leaders.is_empty(), sentence)
+    leaders.unwrap_or_default()
         + &distinct(waits).concat()
         + &fault_times::rare_writes_remark(&sides.map(|(_, group)| group))
 }
@@ -534,6 +561,5 @@ fn explanation(group: &Group<'_>) -> String {
 }
 
 fn new_leader_note(group: &Group<'_>) -> String {
-    let sentence = |ms| format!(" A new leader was detected after {} ms.", sig3(ms));
-    early_leader_ms(group).map_or(String::new(), sentence)
+    early_leaders([(String::new(), group)]).map_or(String::new(), |sentence| format!(" {sentence}"))
 }

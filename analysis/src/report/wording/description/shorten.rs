@@ -7,6 +7,7 @@ use telegraft_formats::settings::Setting;
 
 use super::statement::{Prominence, Property};
 use super::{Description, Item};
+use crate::groups::key::Key;
 use crate::lists::distinct;
 
 impl Property {
@@ -42,6 +43,19 @@ impl Item {
         self.prominence == Prominence::Notable && essential.contains(&self.property)
     }
 
+    /// Whether the item has the system, or a condition that changes what a result means. The load
+    /// and the size of the cluster are no such conditions.
+    fn is_qualifier(&self) -> bool {
+        let is_condition = match self.property {
+            Property::Key(Key::Of(setting)) => {
+                let is_of_load = setting.is_load() || setting == Setting::Elections;
+                !is_of_load && !matches!(setting, Setting::Replicas | Setting::Variant)
+            }
+            _ => false,
+        };
+        self.is_essential() || (self.prominence == Prominence::Notable && is_condition)
+    }
+
     fn is_offered_load(&self, has_throughput: bool) -> bool {
         self.property == Property::Replay
             || (has_throughput && self.property == Property::of(Setting::Rate))
@@ -58,6 +72,18 @@ impl Description {
     /// throughputs read as equal capacities.
     pub(crate) fn offered_load(&self, has_throughput: bool) -> String {
         self.list(|item| item.is_offered_load(has_throughput))
+    }
+
+    /// Returns what a sentence without a set-up must still say, if it names these keys itself.
+    pub(crate) fn qualifiers(&self, named: &[Key], has_throughput: bool) -> String {
+        let is_named = |item: &Item| match item.property {
+            // The flushes may show that a configuration lacks the fsync that its name has.
+            Property::Key(key) => named.contains(&key) && key != Key::Of(Setting::Durability),
+            _ => false,
+        };
+        self.list(|item| {
+            (item.is_qualifier() || item.is_offered_load(has_throughput)) && !is_named(item)
+        })
     }
 
     /// Returns [`Self::short`], and then lists with fewer and fewer phrases. The longest phrases go

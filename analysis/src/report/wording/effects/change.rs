@@ -2,10 +2,21 @@
 
 use super::Verdict;
 use crate::groups::pairing::Difference;
-use crate::lists::text_if;
+use crate::lists::{join_non_empty, text_if};
 use crate::number::{MIN_RATIO_AS_FACTOR, Number, percent_off, sig3, signed_percent, times};
 use crate::report::wording::phrases::makes_no_significant_difference;
 use crate::stats::Estimate;
+
+/// How much a sentence says about its values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Form {
+    /// The values, their ratio, and the CIs.
+    Full,
+    /// The values and their ratio.
+    WithRatio,
+    /// Only the values.
+    Short,
+}
 
 /// What a change of a setting does to one metric.
 #[derive(Clone, Debug)]
@@ -44,6 +55,11 @@ impl MetricChange {
     /// Returns the predicate of a sentence: `lowers throughput by 31 %`, or
     /// `raises throughput from 921 to 19,500 ops/s (21×, 95 % CI 19 to 23×)`.
     pub(crate) fn predicate(&self) -> String {
+        self.predicate_in(Form::Full)
+    }
+
+    /// Like [`Self::predicate`]. A change without values has only the full form.
+    pub(crate) fn predicate_in(&self, form: Form) -> String {
         let metric = &self.metric;
         let ratio = self.ratio.value;
         let verb = if ratio < 1.0 { "lowers" } else { "raises" };
@@ -75,19 +91,33 @@ impl MetricChange {
             sig3(values.after),
             values.unit
         );
-        let size = size + &text_if(values.differ_from_ratio, " from per-trial values");
+        let basis = text_if(values.differ_from_ratio, " from per-trial values");
+        let untested = text_if(self.verdict == Verdict::Untested, "untested");
+        let [size, interval] = match form {
+            Form::Full => [size + &basis, interval],
+            Form::WithRatio => [self.number(ratio, None) + self.unit() + &basis, untested],
+            Form::Short => [String::new(), untested],
+        };
+        let numbers = join_non_empty([size, interval.clone()], ", ");
         match self.verdict {
             Verdict::Significant | Verdict::Untested => {
-                format!("{verb} {metric} {span} ({size}, {interval})")
+                let numbers = text_if(!numbers.is_empty(), format!(" ({numbers})"));
+                format!("{verb} {metric} {span}{numbers}")
             }
             Verdict::Borderline | Verdict::Inconclusive => {
-                format!("changes {metric} {span} ({doubt}: {size}, {interval})")
+                let remark = join_non_empty([doubt.to_owned(), numbers], ": ");
+                format!("changes {metric} {span} ({remark})")
             }
             Verdict::Small | Verdict::Negligible => format!(
-                "{} ({span}, {interval})",
-                makes_no_significant_difference(metric)
+                "{} ({})",
+                makes_no_significant_difference(metric),
+                join_non_empty([span, interval], ", ")
             ),
         }
+    }
+
+    fn unit(&self) -> &'static str {
+        if self.is_factor() { "×" } else { " %" }
     }
 
     /// Whether the ratio is worded as a factor. A CI that may include 1 reads better in percent.
@@ -99,7 +129,7 @@ impl MetricChange {
     /// For example `−31 %` and `95 % CI −35 to −27 %`. A narrow CI gets further decimals, so that
     /// its ends differ from the estimate.
     fn size_and_interval(&self) -> [String; 2] {
-        let unit = if self.is_factor() { "×" } else { " %" };
+        let unit = self.unit();
         let Some(range) = self.ratio.interval else {
             let size = self.number(self.ratio.value, None) + unit;
             return [size, "too few trials for a CI".to_owned()];

@@ -4,7 +4,7 @@ use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
 use super::{command_paths, failover, label, step};
-use crate::groups::faults::{differ_in_quorum, fault_free, has_unknown_outage};
+use crate::groups::faults::{differ_in_quorum, has_unknown_outage};
 use crate::groups::findings::effect_metrics;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, TrialValue};
@@ -49,14 +49,45 @@ impl<'c> Effect<'c> {
     }
 }
 
+/// Returns the effects of a setting. Of several systems, the one that the user named first is the
+/// baseline.
 pub(super) fn setting_effects<'c>(context: &'c Context<'c>, setting: Setting) -> Vec<Effect<'c>> {
-    let curves = context.curves_of(setting);
+    let mut curves = context.curves_of(setting);
+    if setting == Setting::System {
+        for curve in &mut curves {
+            let first_named = (0..curve.len()).min_by_key(|at| named_at(context, curve[*at]));
+            curve[..=first_named.unwrap_or(0)].rotate_right(1);
+        }
+    }
+    effects_along(context, setting, &curves)
+}
+
+/// Returns a group's directory, and the position of its system among those of that directory.
+fn named_at(context: &Context<'_>, group: &Group<'_>) -> (usize, usize) {
+    let systems = &context.source(group).systems;
+    let system = group.config().system.as_str();
+    let position = systems.iter().position(|name| name == system);
+    (group.directory(), position.unwrap_or(systems.len()))
+}
+
+fn effects_along<'c>(
+    context: &Context<'_>,
+    setting: Setting,
+    curves: &[Vec<&'c Group<'c>>],
+) -> Vec<Effect<'c>> {
     let judged = curves
         .iter()
         .flat_map(|curve| effect_metrics(curve, setting));
     judged
         .flat_map(|(metric, points)| curve_effects(context, setting, metric, &points))
         .collect()
+}
+
+/// Whether the `points` have numbers for a setting.
+pub(super) fn is_numeric(setting: Setting, points: &[&Group<'_>]) -> bool {
+    let is_number =
+        |group: &&Group<'_>| matches!(setting.of(group.config()), Some(SettingValue::Number(_)));
+    setting == Setting::ElectionTimeout || points.iter().any(is_number)
 }
 
 pub(super) fn curve_effects<'c>(
@@ -73,14 +104,12 @@ pub(super) fn curve_effects<'c>(
         .map(|group| group.with_usable_invalid_runs(metric))
         .collect();
     let usable_group = |at: usize| with_error_runs[at].as_ref().unwrap_or(points[at]);
-    let is_number =
-        |group: &&Group<'_>| matches!(setting.of(group.config()), Some(SettingValue::Number(_)));
     let curve = Curve {
         setting: setting.name().replace('-', " "),
         metric: metric.header(),
         // Each comparison gets the label of its own two points.
         label: String::new(),
-        is_numeric: setting == Setting::ElectionTimeout || points.iter().any(is_number),
+        is_numeric: is_numeric(setting, points),
         marked_points: Vec::new(),
         points: (0..points.len())
             .map(|at| point(usable_group(at), setting, metric))
@@ -214,6 +243,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let view = View::new(&results, command_paths(context));
     let mut commands = Vec::new();
     let mut comparisons = Vec::new();
+    let mut in_files = Vec::new();
     let mut with_elections = Vec::new();
     let mut notes = Vec::new();
     for setting in context.varied.iter().map(|varied| varied.setting) {
@@ -229,9 +259,20 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         }
         with_elections.extend(effects.iter().flat_map(Effect::sides_with_elections));
         notes.extend(effects.iter().filter_map(Effect::cpu_limit_note));
-        comparisons.extend(effects.into_iter().map(|effect| effect.comparison));
+        let shown: Vec<Comparison> = effects
+            .into_iter()
+            .map(|effect| effect.comparison)
+            .collect();
+        if setting == Setting::System {
+            // ⚠ Programs and write-ups refer to the rows whose baseline is the first of the curve.
+            let kept = effects_along(context, setting, &context.curves_of(setting));
+            in_files.extend(kept.into_iter().map(|effect| effect.comparison));
+        } else {
+            in_files.extend_from_slice(&shown);
+        }
+        comparisons.extend(shown);
     }
-    let mut table = effects::table(&comparisons);
+    let mut table = effects::table_after(&in_files, &comparisons);
     table.command = commands.join("\n");
     table.cpu_limit = notes.pop();
     table
@@ -248,10 +289,7 @@ fn finding(context: &Context<'_>, setting: Setting) -> Option<Finding> {
     if context.swept().any(|varied| varied.setting != setting) {
         return None;
     }
-    if setting == Setting::Rate && !fault_free(context.curves_of(setting)).is_empty() {
-        return step::saturation_alone(context, setting);
-    }
-    step::largest(context, setting)
+    step::end_to_end(context, setting)
 }
 
 /// Returns the finding on a setting, or else refers to the table with its results.

@@ -29,7 +29,7 @@ use crate::report::document::{Cell, Column, ColumnKind, Table, TableId, Text};
 use crate::report::query::{QueryError, Results, TableLayout, View};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::context::Context;
-use crate::report::wording::varied::compared;
+use crate::report::wording::varied::{compared, phrase};
 
 /// Returns the tables of a sweep's summary.
 pub(crate) fn tables(context: &Context<'_>) -> Vec<Table> {
@@ -189,6 +189,16 @@ pub(crate) fn label(
     points: &[&Group<'_>],
     along: Option<Setting>,
 ) -> String {
+    label_with(context, points, along, &phrase)
+}
+
+/// Like [`label`], with another function in place of [`phrase`].
+pub(crate) fn label_with(
+    context: &Context<'_>,
+    points: &[&Group<'_>],
+    along: Option<Setting>,
+    phrase: &dyn Fn(Key, &Group<'_>) -> String,
+) -> String {
     let group = points[0];
     let groups = groups(context);
     let has_several_pools = groups
@@ -198,7 +208,8 @@ pub(crate) fn label(
         has_several_pools,
         format!("in {}", context.source(group).name),
     );
-    join_non_empty([context.distinctions.label(points, along), directory], ", ")
+    let settings = context.distinctions.label_with(points, along, phrase);
+    join_non_empty([settings, directory], ", ")
 }
 
 /// Names the figure of the leading metric by the main swept setting.

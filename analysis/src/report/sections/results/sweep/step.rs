@@ -1,23 +1,25 @@
 //! Chooses the two configurations that a finding on a setting compares.
 
-use telegraft_formats::results::ArrivalModel;
 use telegraft_formats::settings::Setting;
 
-use super::effects::{Effect, curve_effects, setting_effects};
+use super::effects::{Effect, curve_effects, is_numeric, setting_effects};
 use super::{failover, saturation};
+use crate::groups::differences::added_points;
 use crate::groups::faults::fault_free;
 use crate::groups::findings::effect_metrics;
 use crate::groups::group::Group;
-use crate::groups::key::Key;
-use crate::groups::metric::Metric;
+use crate::groups::metric::{Metric, PooledValue};
+use crate::groups::pairing::share_directory;
 use crate::input::op::ALL;
-use crate::lists::{capitalized, distinct, join_non_empty, listed, present, text_if};
+use crate::lists::{capitalized, distinct, grouped_by, join_non_empty};
+use crate::lists::{listed, present, text_if, up_to};
 use crate::report::document::doubts;
-use crate::report::sections::finding::{Content, Finding, Reading, Step, marks};
-use crate::report::wording::context::Context;
+use crate::report::sections::finding::{Content, Extreme, Finding, Reading, Step};
+use crate::report::sections::finding::{MAX_NAMED, MAX_READINGS, marks, names, qualifiers};
+use crate::report::wording::context::{Context, keep_first_directory};
 use crate::report::wording::effects::change::MetricChange;
 use crate::report::wording::effects::{self, Comparison, Verdict};
-use crate::report::wording::{cpu_limit, election_timeouts, english, steal, varied};
+use crate::report::wording::{cells, cpu_limit, election_timeouts, steal};
 use crate::stats::Better;
 
 /// A finding has the p99 latency if that grows this many times as much as the p50.
@@ -34,11 +36,12 @@ struct Effects<'c> {
 pub(super) fn largest(context: &Context<'_>, setting: Setting) -> Option<Finding> {
     let effects = Effects::new(context, setting);
     let largest = largest_of(&effects.all.iter().collect::<Vec<_>>())?;
-    Some(effects.finding(effects.step(&[largest]), &[largest], None))
+    Some(effects.finding(effects.step(&[largest]), &[largest], &[]))
 }
 
 /// Compares the ends of a setting's curve. Of several curves, it takes the one with the largest
-/// effect. Values without an order have no ends, so the first is compared with the most different.
+/// effect. Values without an order have no ends, so the first is compared with the most different,
+/// and the others follow without a ratio.
 pub(crate) fn end_to_end(context: &Context<'_>, setting: Setting) -> Option<Finding> {
     let effects = Effects::new(context, setting);
     let candidates = effects.candidates();
@@ -68,14 +71,23 @@ pub(crate) fn end_to_end(context: &Context<'_>, setting: Setting) -> Option<Find
             ", ",
         );
     }
-    let best = effects.best_between(leading, &points);
-    step.best = best.map(|group| Reading {
-        metric: leading.metric,
-        measured: group.measure(ALL, leading.metric),
-        label: effects.phrase(group),
-    });
+    let mut further = Vec::new();
+    for (group, readings) in effects.others(&compared, &points) {
+        further.push(group);
+        step.others.push(readings);
+    }
+    for extreme in [Extreme::Best, Extreme::Worst] {
+        if let Some(group) = effects.extreme_between(extreme, leading, &points)
+            && !further.contains(&group)
+        {
+            further.push(group);
+            let reading = Reading::new(group, leading.metric, effects.phrase(group));
+            step.extremes.push((extreme, reading));
+        }
+    }
     step.saturation = effects.saturation(curve);
-    let mut finding = effects.finding(step, &compared, best);
+    let mut finding = effects.finding(step, &compared, &further);
+    finding.caveats.extend(uncovered(context, setting, curve));
     if tail.is_some() {
         let steal = steal::of_groups(&ends);
         finding.caveats.extend(steal.map(|note| note + "."));
@@ -84,14 +96,61 @@ pub(crate) fn end_to_end(context: &Context<'_>, setting: Setting) -> Option<Find
 }
 
 /// Says where the only curve of a sweep of rates saturates.
-pub(super) fn saturation_alone(context: &Context<'_>, setting: Setting) -> Option<Finding> {
+fn saturation_alone(context: &Context<'_>, setting: Setting) -> Option<Finding> {
     let curves = fault_free(context.curves_of(setting));
     let (Setting::Rate, [curve]) = (setting, &curves[..]) else {
         return None;
     };
     let sentence = capitalized(&saturation::clause(curve)?) + ".";
-    let caveats = present([saturation::gap_sentence(curve)]);
-    Some(Finding::from_answer(anchor(setting), sentence, caveats))
+    let mut caveats = present([saturation::gap_sentence(curve)]);
+    caveats.extend(uncovered(context, setting, curve));
+    Some(Finding {
+        qualifiers: qualifiers(context, curve, &[setting], &[]),
+        caveats,
+        ..Finding::from_sentence(anchor(setting), sentence)
+    })
+}
+
+/// Names the values that the tables and plots add to a curve, and that get no ratio.
+fn uncovered(context: &Context<'_>, setting: Setting, curve: &[&Group<'_>]) -> Vec<String> {
+    let origin = |group: &Group<'_>| {
+        if group.runs[0].machine_and_build == curve[0].runs[0].machine_and_build {
+            "in another directory"
+        } else {
+            "on another machine or build"
+        }
+    };
+    let added = added_points(curve, setting, &context.groups);
+    let mut sentences = Vec::new();
+    for same_origin in grouped_by(added, |group| origin(group)) {
+        let values = same_origin
+            .iter()
+            .map(|group| names::value(context, setting, group));
+        sentences.push(format!(
+            "This does not cover what was measured {}: {}.",
+            origin(same_origin[0]),
+            up_to(MAX_NAMED, distinct(values))
+        ));
+    }
+    sentences
+}
+
+/// Whether a finding gives each of these values of a setting, because they have no order.
+fn lists_each(setting: Setting, points: &[&Group<'_>]) -> bool {
+    // The number of a replica is only its name.
+    let has_order = is_numeric(setting, points) && setting != Setting::SlowReplica;
+    !has_order && points.len() <= MAX_READINGS
+}
+
+/// Reads the `compared` metrics of a group, as far as they were measured.
+fn readings(group: &Group<'_>, compared: &[&Effect<'_>], label: &str) -> Vec<Reading> {
+    let metrics = compared.iter().map(|effect| effect.metric);
+    // The latency of an overloaded open loop only grows with the duration of its run.
+    metrics
+        .filter(|metric| *metric == Metric::AchievedPerS || !group.is_overloaded())
+        .map(|metric| Reading::new(group, metric, label.to_owned()))
+        .filter(|reading| !matches!(reading.measured.pooled, PooledValue::Missing))
+        .collect()
 }
 
 fn anchor(setting: Setting) -> &'static str {
@@ -146,6 +205,10 @@ impl<'c> Effects<'c> {
         // ⚠ Another system's result must not stand in for that of a user's program.
         if self.context.data.subject.is_program() {
             candidates.retain(has_subject);
+            // The program's code may have changed between its directories.
+            candidates = keep_first_directory(candidates, |effect| {
+                effect.baseline.directory().max(effect.changed.directory())
+            });
         }
         prefer(&mut candidates, has_subject);
         prefer(&mut candidates, |effect| {
@@ -170,25 +233,70 @@ impl<'c> Effects<'c> {
         self.compare(ends.map(|at| points[at]), effect.metric)
     }
 
-    /// Returns the best of the `points`, if it is significantly better than both sides of `step`.
-    fn best_between(&self, step: &Effect<'c>, points: &[&'c Group<'c>]) -> Option<&'c Group<'c>> {
-        let sign = match step.metric.better() {
-            Better::Higher => 1.0,
-            Better::Lower => -1.0,
+    /// Returns the values without an order that the `compared` effects leave out: those among the
+    /// `points`, and those of the other swept settings. The latter go only into the main finding,
+    /// which an abstract quotes alone.
+    fn others(
+        &self,
+        compared: &[&Effect<'c>],
+        points: &[&'c Group<'c>],
+    ) -> Vec<(&'c Group<'c>, Vec<Reading>)> {
+        let leading = compared[0];
+        // The finding on the faults has every outage.
+        if leading.metric == Metric::Outage {
+            return Vec::new();
+        }
+        let mut labelled = Vec::new();
+        if lists_each(self.setting, points) {
+            labelled.extend(points.iter().map(|&point| (point, self.phrase(point))));
+        }
+        let mut swept = self.context.swept();
+        if swept.next().map(|main| main.setting) == Some(self.setting) {
+            for varied in swept {
+                let mut curves = self.context.curves(varied);
+                curves.retain(|curve| {
+                    curve.contains(&leading.changed) && lists_each(varied.setting, curve)
+                });
+                for point in curves.concat() {
+                    let side = self.phrase(point);
+                    let value = names::value(self.context, varied.setting, point);
+                    labelled.push((point, format!("{side} and {value}")));
+                }
+            }
+        }
+        labelled
+            .into_iter()
+            .filter(|(point, _)| ![leading.baseline, leading.changed].contains(point))
+            .map(|(point, label)| (point, readings(point, compared, &label)))
+            .filter(|(_, readings)| !readings.is_empty())
+            .collect()
+    }
+
+    /// Returns the best or the worst of the `points`, if it lies significantly beyond both sides of
+    /// `step`.
+    fn extreme_between(
+        &self,
+        extreme: Extreme,
+        step: &Effect<'c>,
+        points: &[&'c Group<'c>],
+    ) -> Option<&'c Group<'c>> {
+        let sign = match (step.metric.better(), extreme) {
+            (Better::Higher, Extreme::Best) | (Better::Lower, Extreme::Worst) => 1.0,
+            (Better::Higher, Extreme::Worst) | (Better::Lower, Extreme::Best) => -1.0,
         };
         let scored = points.iter().filter_map(|&point| {
             let value = point.measure(ALL, step.metric).pooled.known()?.value;
             Some((point, sign * value))
         });
-        let (best, _) = scored.max_by(|(_, a), (_, b)| a.total_cmp(b))?;
-        let is_beaten = |side: &'c Group<'c>| {
-            let change = self.compare([side, best], step.metric);
+        let (farthest, _) = scored.max_by(|(_, a), (_, b)| a.total_cmp(b))?;
+        let is_exceeded = |side: &'c Group<'c>| {
+            let change = self.compare([side, farthest], step.metric);
             let change = change.map(|effect| self.change(&effect));
             change.is_some_and(|change| {
                 change.verdict == Verdict::Significant && sign * change.ratio.value.ln() > 0.0
             })
         };
-        (is_beaten(step.baseline) && is_beaten(step.changed)).then_some(best)
+        (is_exceeded(step.baseline) && is_exceeded(step.changed)).then_some(farthest)
     }
 
     /// Returns the effect on the p99 latency, if the effect on the `median` would hide it.
@@ -220,12 +328,7 @@ impl<'c> Effects<'c> {
 
     /// Names the setting with a group's value.
     fn phrase(&self, group: &Group<'_>) -> String {
-        match self.setting {
-            Setting::Rate if group.config().arrival != ArrivalModel::Trace => {
-                varied::phrase(Key::Of(Setting::Rate), group)
-            }
-            setting => english::setting(setting, group.config()),
-        }
+        names::value(self.context, self.setting, group)
     }
 
     /// If the table of effects has the same comparison, its verdict holds.
@@ -244,29 +347,32 @@ impl<'c> Effects<'c> {
     /// The `compared` effects have the same sides.
     fn step(&self, compared: &[&Effect<'c>]) -> Step {
         let leading = compared[0];
+        let sides = [leading.baseline, leading.changed];
+        let settings = names::label_along(self.context, &sides, Some(self.setting));
+        let is_paired = share_directory(&leading.baseline.runs, &leading.changed.runs);
+        let unpaired = text_if(!is_paired, "across directories");
         Step {
-            sides: [leading.baseline, leading.changed].map(|group| self.phrase(group)),
-            conditions: leading.comparison.curve.label.clone(),
+            sides: sides.map(|group| self.phrase(group)),
+            conditions: join_non_empty([settings, unpaired], ", "),
             changes: compared.iter().map(|effect| self.change(effect)).collect(),
-            best: None,
+            others: Vec::new(),
+            extremes: Vec::new(),
             saturation: None,
         }
     }
 
-    fn finding(&self, step: Step, compared: &[&Effect<'c>], best: Option<&Group<'c>>) -> Finding {
+    /// Adds the caveats to a step, which also quotes the `further` configurations.
+    fn finding(&self, step: Step, compared: &[&Effect<'c>], further: &[&'c Group<'c>]) -> Finding {
         let leading = compared[0];
-        let quoted = distinct(present([
-            Some(leading.baseline),
-            Some(leading.changed),
-            best,
-        ]));
+        let quoted = [&[leading.baseline, leading.changed], further].concat();
         let [from, to] = &step.sides;
         let waits = failover::client_wait_notes([(from, leading.baseline), (to, leading.changed)]);
         let mut caveats = vec![text_if(leading.metric == Metric::Outage, waits.trim())];
         if leading.metric == Metric::ElectionTime {
-            caveats.extend(doubts::sentences(&leading.comparison.doubts));
+            let doubts = quoted.iter().copied().flat_map(cells::election_doubts);
+            caveats.extend(doubts::sentences(&doubts.collect::<Vec<_>>()));
         } else {
-            caveats.extend(marks(&quoted));
+            caveats.extend(marks(self.context, &quoted));
         }
         if compared
             .iter()
@@ -275,9 +381,15 @@ impl<'c> Effects<'c> {
             caveats.extend(cpu_limit::note(&quoted).map(|note| note.sentence()));
         }
         caveats.extend(election_timeouts::note(&leading.sides_with_elections()));
+        let mut named = vec![self.setting];
+        if self.setting == Setting::SlowSyncTime {
+            // The name of its value has the role of the slow replica.
+            named.push(Setting::SlowReplica);
+        }
         Finding {
             anchor: anchor(self.setting),
             content: Content::Step(step),
+            qualifiers: qualifiers(self.context, &quoted, &named, &[leading.metric]),
             caveats,
         }
     }

@@ -1,0 +1,120 @@
+//! Words a finding, in full or in a short form.
+
+use super::{Content, Finding, Reading, Step};
+use crate::groups::metric::{Metric, PooledValue};
+use crate::lists::{capitalized, distinct, join_non_empty, listed, text_if};
+use crate::report::document::Cell;
+use crate::report::wording::cells;
+pub(crate) use crate::report::wording::effects::change::Form;
+
+/// Joins the sentences of several findings in full. Their caveats follow, each once.
+pub(crate) fn paragraph(findings: &[Finding]) -> String {
+    paragraph_in(Form::Full, findings)
+}
+
+/// Like [`paragraph`], in any form. Each form has all caveats.
+pub(crate) fn paragraph_in(form: Form, findings: &[Finding]) -> String {
+    let caveats = findings.iter().flat_map(|finding| finding.caveats.clone());
+    let sentences = findings.iter().map(|finding| finding.sentence(form));
+    join_non_empty(sentences.chain(distinct(caveats)), " ")
+}
+
+/// Returns the remarks in parentheses after a space, or nothing.
+fn parenthesized(remarks: &[&str]) -> String {
+    let remarks = join_non_empty(remarks.iter().map(|remark| (*remark).to_owned()), "; ");
+    text_if(!remarks.is_empty(), format!(" ({remarks})"))
+}
+
+impl Finding {
+    /// Returns the full sentence, followed by its caveats.
+    pub(crate) fn text(&self) -> String {
+        paragraph(std::slice::from_ref(self))
+    }
+
+    fn sentence(&self, form: Form) -> String {
+        let qualifiers = text_if(form != Form::Full, &self.qualifiers);
+        match &self.content {
+            Content::Step(step) => step.sentence(form, &qualifiers),
+            Content::Readings { faults, by_metric } => {
+                let qualifiers = parenthesized(&[&qualifiers]);
+                let clauses = by_metric.iter().map(|list| metric_clause(list, form));
+                let clauses = join_non_empty(clauses, ", and ");
+                match faults {
+                    Some(faults) => format!("After {faults}{qualifiers}, {clauses}."),
+                    None => format!("{}{qualifiers}.", capitalized(&clauses)),
+                }
+            }
+            Content::Answer { full, .. } if form == Form::Full => full.clone(),
+            Content::Answer { short, .. } if qualifiers.is_empty() => short.clone(),
+            Content::Answer { short, .. } => format!("{short} Conditions: {qualifiers}."),
+        }
+    }
+}
+
+impl Step {
+    fn sentence(&self, form: Form, qualifiers: &str) -> String {
+        let [from, to] = &self.sides;
+        let conditions = parenthesized(&[&self.conditions, qualifiers]);
+        let predicates = self.changes.iter().map(|change| change.predicate_in(form));
+        let predicates = join_non_empty(predicates, ", and ");
+        let mut clauses = vec![format!(
+            "Going from {from} to {to}{conditions} {predicates}"
+        )];
+        for readings in &self.others {
+            clauses.push(configuration_clause(readings, form));
+        }
+        for (extreme, reading) in &self.extremes {
+            let metric = reading.metric.header();
+            let value = reading.labelled_value(form);
+            clauses.push(format!("the {extreme} {metric} is {value}"));
+        }
+        clauses.extend(self.saturation.clone());
+        clauses.join("; ") + "."
+    }
+}
+
+/// Gives one metric of some configurations.
+fn metric_clause(readings: &[Reading], form: Form) -> String {
+    if readings.iter().all(Reading::is_without_outage) {
+        return "writes continue without an outage".to_owned();
+    }
+    let values = readings.iter().map(|reading| reading.labelled_value(form));
+    let metric = readings[0].metric.header();
+    format!("the {metric} is {}", listed(values, "and"))
+}
+
+/// Gives some metrics of one configuration.
+fn configuration_clause(readings: &[Reading], form: Form) -> String {
+    let values = readings
+        .iter()
+        .map(|reading| format!("the {} is {}", reading.metric.header(), reading.value(form)));
+    format!("with {}, {}", readings[0].label, listed(values, "and"))
+}
+
+impl Reading {
+    fn is_without_outage(&self) -> bool {
+        let value = self.measured.pooled.known().map(|estimate| estimate.value);
+        self.metric == Metric::Outage && value == Some(0.0)
+    }
+
+    /// For example `945 ms (95 % CI 610–1,460)`.
+    fn value(&self, form: Form) -> String {
+        let unit = self.metric.unit();
+        let [_, interval] = cells::measurement(&self.measured);
+        let value = match self.measured.pooled {
+            PooledValue::Known(estimate) if self.measured.is_lower_bound => {
+                format!("over {} {unit}", cells::rounded(estimate).rounded_down())
+            }
+            PooledValue::Known(estimate) => format!("{} {unit}", cells::rounded(estimate)),
+            PooledValue::BeyondTimeout => "beyond the timeout".to_owned(),
+            PooledValue::Zero | PooledValue::Missing => "unknown".to_owned(),
+        };
+        let has_interval = form == Form::Full && interval != Cell::Unknown;
+        value + &text_if(has_interval, format!(" (95 % CI {})", interval.shown()))
+    }
+
+    /// For example `945 ms with 3 replicas`.
+    fn labelled_value(&self, form: Form) -> String {
+        self.value(form) + &text_if(!self.label.is_empty(), format!(" with {}", self.label))
+    }
+}
