@@ -312,6 +312,11 @@ impl Data {
             .find(|run| run.config().run_id == stress.run_id)
     }
 
+    /// Whether `find-max` wrote any of the directories.
+    pub(crate) fn has_search(&self) -> bool {
+        self.sources.iter().any(Source::is_search)
+    }
+
     /// Returns the runs of the directory with this index.
     pub(crate) fn runs_in(&self, source: usize) -> impl Iterator<Item = &Run> {
         self.runs.iter().filter(move |run| run.source == source)

@@ -130,6 +130,20 @@ impl Data {
         selected
     }
 
+    /// Returns the runs of some directories, as if no other had been read.
+    pub(crate) fn of_directories(&self, directories: &[usize]) -> Data {
+        let mut selected = self.with_only(|run| directories.contains(&run.source));
+        for source in (0..self.sources.len()).rev() {
+            if !directories.contains(&source) {
+                selected.remove_source(source);
+            }
+        }
+        assign_variants(&mut selected);
+        selected.program_data = None;
+        selected.choose_subject();
+        selected
+    }
+
     /// Drops the experiments that an earlier directory has too, unless they found a violation.
     ///
     /// A directory keeps all runs of a workload if one of them has new settings, because that run

@@ -233,15 +233,77 @@ fn each_configuration_with_a_fault_has_its_outage() {
     }
 }
 
+/// Returns the cells of these columns in each row of a CSV file.
+fn cells<const N: usize>(path: &Path, columns: [&str; N]) -> Vec<[String; N]> {
+    let mut reader = csv::Reader::from_path(path).unwrap();
+    let header = reader.headers().unwrap().clone();
+    let indexes = columns.map(|name| header.iter().position(|other| other == name).unwrap());
+    let rows = reader.records().map(Result::unwrap);
+    rows.map(|row| indexes.map(|at| row[at].to_owned()))
+        .collect()
+}
+
 #[test]
-fn built_in_suites_without_a_conclusion_state_their_own_metric() {
-    for (suite, expected) in [
-        ("elections", "The median election takes "),
-        ("delivery", "delivery latency ranges from "),
-        ("growth", "he join time is "),
-    ] {
-        for text in &texts(&committed(suite))[..3] {
-            assert!(text.contains(expected), "{expected} in {text}");
-        }
+fn the_suite_of_elections_states_its_lowest_median_and_the_elections_without_a_winner() {
+    let path = committed("elections");
+    let mut rows = cells(&path.join("elections.csv"), ["run_id", "elected_ms"]);
+    // The finding covers one cluster, and these runs have another network.
+    rows.retain(|[run, _]| !run.contains("undelayed"));
+    let shortest_timeout = rows.iter().filter(|[run, _]| run.contains("-short-"));
+    let mut times_ms: Vec<f64> = shortest_timeout
+        .map(|[_, ms]| ms.parse().unwrap_or(f64::INFINITY))
+        .collect();
+    times_ms.sort_by(f64::total_cmp);
+    let median_ms = times_ms[times_ms.len().div_ceil(2) - 1];
+    let without_winner = rows.iter().filter(|[_, ms]| ms.is_empty()).count();
+    let failures = format!("{without_winner} of {} elections had no winner", rows.len());
+    for text in &texts(&path)[..3] {
+        let found = numbers_after(text, "The median election takes");
+        assert_close(&found, &[median_ms], 0.005);
+        assert!(text.contains(&failures), "{failures} in {text}");
+    }
+}
+
+#[test]
+fn the_suite_of_deliveries_states_its_lowest_and_its_highest_median() {
+    let path = committed("delivery");
+    let rows = cells(
+        &path.join("runs.csv"),
+        ["workload", "op", "response_p50_us"],
+    );
+    // A pooled median lies between the medians of the trials.
+    let [lowest, highest] = ["listen-leader", "poll-2s"].map(|name| {
+        let own = rows
+            .iter()
+            .filter(|[workload, op, _]| workload == name && op == "seen");
+        let mut medians_ms: Vec<f64> = own
+            .map(|[_, _, us]| us.parse::<f64>().unwrap() / 1e3)
+            .collect();
+        medians_ms.sort_by(f64::total_cmp);
+        medians_ms[0]..=medians_ms[medians_ms.len() - 1]
+    });
+    for text in &texts(&path)[..3] {
+        let found = numbers_after(text, "delivery latency ranges from");
+        assert!(lowest.contains(&found[0]), "{lowest:?}: {text}");
+        assert!(highest.contains(&found[1]), "{highest:?}: {text}");
+    }
+}
+
+#[test]
+fn the_suite_of_growth_states_each_join_time_and_marks_a_lower_bound() {
+    let path = committed("growth");
+    let events = cells(&path.join("events.csv"), ["run_id", "event", "at_s"]);
+    let time_s = |workload: &str, kinds: &[&str]| {
+        let mut own = events.iter().filter(|[run, ..]| run.contains(workload));
+        let [_, _, at_s] = own.find(|[_, kind, _]| kinds.contains(&kind.as_str()))?;
+        at_s.parse::<f64>().ok()
+    };
+    let joins_s = ["log-empty", "log-1m", "log-2m"].map(|workload| {
+        time_s(workload, &["vote"]).unwrap() - time_s(workload, &["add", "replace"]).unwrap()
+    });
+    assert_eq!(time_s("log-10m", &["vote"]), None);
+    for text in &texts(&path)[..3] {
+        assert_close(&numbers_after(text, "he join time is"), &joins_s, 0.005);
+        assert!(text.contains("with log-2m and over "), "{text}");
     }
 }

@@ -1,6 +1,7 @@
 //! Reports of sweeps and of many short trials.
 
 mod findings;
+mod selection;
 
 use std::fs;
 

@@ -4,10 +4,11 @@
 use telegraft_formats::settings::Setting;
 
 use super::answers::Question;
+use super::finding::{self, MAX_FINDINGS};
 use super::results::{elections, places, sweep};
 use super::summary::{self, Summary};
 use super::topics::{self, Headline};
-use super::{finding, warnings};
+use super::{experiments, warnings};
 use crate::groups::group::Group;
 use crate::input::stress::StressOutcome;
 use crate::input::system::is_default;
@@ -18,9 +19,6 @@ use crate::report::wording::phrases::pluralize;
 
 /// A headline names up to this many workloads or systems. Above that, it counts them.
 const MAX_NAMES: usize = 3;
-
-/// More findings are harder to read than the table of effects above them.
-const MAX_FINDINGS: usize = 3;
 
 /// Says what was measured: `1, 3 and 5 replicas under chat`.
 pub(super) fn headline(context: &Context<'_>) -> Option<String> {
@@ -53,7 +51,7 @@ pub(super) fn headline(context: &Context<'_>) -> Option<String> {
     }
     let workloads = groups.iter().map(|group| group.config().workload.clone());
     text += &format!(" under {}", list_or_count(workloads, "workload"));
-    if has_search(context) {
+    if context.data.has_search() {
         return Some(format!("Capacity of {text}"));
     }
     let swept: Vec<_> = context
@@ -75,10 +73,6 @@ fn list_or_count(names: impl Iterator<Item = String>, noun: &str) -> String {
     }
 }
 
-fn has_search(context: &Context<'_>) -> bool {
-    context.data.sources.iter().any(|source| source.is_search())
-}
-
 /// Returns the blocks before the first section, except the facts. Moves their plots out of
 /// `sections`.
 pub(super) fn blocks(
@@ -93,6 +87,9 @@ pub(super) fn blocks(
     let capacities = summary.answers_to(Question::Limit).map(Text::plain);
     lead.blocks.extend(capacities.map(Block::Answer));
     lead.warnings(warnings::marked_sentences(context));
+    let by_experiment = experiments::findings(context);
+    let has_several_experiments = !by_experiment.is_empty();
+    lead.list(by_experiment);
     let names = plot_prefixes(context);
     let plots = names.iter().filter_map(|name| take_plot(sections, name));
     lead.figures(plots.take(OPEN_PLOTS));
@@ -112,7 +109,7 @@ pub(super) fn blocks(
             lead.blocks.extend(tables);
         }
     }
-    let links = links(context, sections);
+    let links = links(context, sections, has_several_experiments);
     if !links.is_empty() {
         lead.blocks.push(Block::Links(links));
     }
@@ -124,16 +121,20 @@ fn is_stress_table(block: &Block) -> bool {
 }
 
 /// Returns the findings and the other answers. A sweep has no main configuration, so its topics have
-/// no answers of their own.
-fn links(context: &Context<'_>, sections: &[Section]) -> Vec<Link> {
+/// no answers of their own. Several experiments have their findings above the plots instead.
+fn links(context: &Context<'_>, sections: &[Section], has_several_experiments: bool) -> Vec<Link> {
     let mut findings = finding::beyond_answers(context);
     if findings.len() > MAX_FINDINGS {
         findings.clear();
     }
-    let mut answers: Vec<(&str, String)> = findings
-        .iter()
-        .map(|finding| (finding.anchor, finding.text()))
-        .collect();
+    let mut answers: Vec<(&str, String)> = Vec::new();
+    if !has_several_experiments {
+        answers.extend(
+            findings
+                .iter()
+                .map(|finding| (finding.anchor, finding.text())),
+        );
+    }
     if !context.is_sweep() {
         for Headline { anchor, answer } in topics::headlines(context) {
             let is_stated = findings.iter().any(|finding| finding.anchor == anchor);
@@ -187,7 +188,7 @@ fn plot_prefixes(context: &Context<'_>) -> Vec<String> {
     } else if is_violated {
         names.push("stress-".to_owned());
     }
-    if has_search(context) {
+    if context.data.has_search() {
         names.extend(["capacity", "offered-load"].map(String::from));
     }
     if elections::is_the_subject(context) {

@@ -15,13 +15,13 @@ use crate::report::wording::description::{Description, Scope, title};
 pub(super) fn heading(context: &Context<'_>) -> String {
     let mut keys = Key::varying(&sweep::groups(context));
     // A search chooses its rates by itself.
-    keys.retain(|key| *key != Key::Of(Setting::Rate) || !is_search(context));
+    keys.retain(|key| *key != Key::Of(Setting::Rate) || !context.data.has_search());
     // A workload's name stands for its load, and a curve may span several trial lengths.
     let is_swept = |key: &Key| match key {
         Key::Workload => true,
         Key::Of(setting) => context.swept().any(|varied| varied.setting == *setting),
     };
-    if keys.iter().any(is_swept) && !is_search(context) {
+    if keys.iter().any(is_swept) && !context.data.has_search() {
         keys.retain(is_swept);
     }
     // The subject names the faults.
@@ -33,7 +33,7 @@ pub(super) fn heading(context: &Context<'_>) -> String {
 fn subject(context: &Context<'_>) -> String {
     let mut groups = sweep::groups(context);
     let has = |metric| groups.iter().any(|group| group.has(metric));
-    let subject = if is_search(context) {
+    let subject = if context.data.has_search() {
         "Highest rate within the SLO"
     } else if has(Metric::JoinTime) {
         "Membership change"
@@ -64,7 +64,7 @@ pub(in crate::report::paper) struct Design {
 impl Design {
     pub(in crate::report::paper) fn new(context: &Context<'_>) -> Design {
         let mut scope = Scope::default();
-        if is_search(context) {
+        if context.data.has_search() {
             scope.shown.push(Key::Of(Setting::Rate));
         }
         let mut description = Description::new(context, &sweep::groups(context), &scope);
@@ -78,10 +78,6 @@ impl Design {
     pub(in crate::report::paper) fn sentences(self) -> Vec<String> {
         present([self.varied, self.set_up])
     }
-}
-
-fn is_search(context: &Context<'_>) -> bool {
-    context.data.sources.iter().any(|source| source.is_search())
 }
 
 fn key_title(key: Key) -> &'static str {

@@ -37,6 +37,9 @@ use crate::report::wording::effects::change::MetricChange;
 /// The most configurations that a caveat names.
 pub(super) const MAX_NAMED: usize = 3;
 
+/// More findings are harder to read than the table of effects.
+pub(super) const MAX_FINDINGS: usize = 3;
+
 /// A sentence has the values of this many configurations. Of more, it has the extremes.
 pub(super) const MAX_READINGS: usize = 6;
 

@@ -1,0 +1,363 @@
+//! A finding leaves out nothing that changes its meaning. Each value is recomputed from `runs.csv`.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+use telegraft_formats::results::{EventRow, ResultDir, SCHEMA_VERSION};
+use telegraft_test_support::{ensure_column, set_cells};
+
+use super::*;
+use crate::fixtures::steady_sweep;
+
+const SUITE: &str = r#"
+workloads = ["write-heavy"]
+[workload.write-heavy]
+message_bytes = 128
+arrival = { model = "closed", clients = 64 }
+population = { users = 64, rooms = 16, rooms_per_user = 1 }
+operations.send = {}
+"#;
+
+/// Writes three trials of a user's suite into `root/name`. `suite` is the text of `suite.toml`.
+fn results(root: &Path, name: &str, suite: &str, variants: Vec<Variant>) -> PathBuf {
+    let path = root.join(name);
+    let in_own_suite = |change: Variant| {
+        let name = name.to_owned();
+        variant(move |row| {
+            row.suite = "mine".to_owned();
+            row.config_hash += &name;
+            change(row);
+        })
+    };
+    let variants: Vec<Variant> = variants.into_iter().map(in_own_suite).collect();
+    steady_sweep(&path, 3, &variants);
+    let suite = format!("nonce = {name:?}\n{suite}");
+    fs::write(path.join("suite.toml"), suite).unwrap();
+    path
+}
+
+fn set_load(row: &mut RunRow, clients: usize, sends: u64) {
+    row.clients = clients;
+    row.connections = clients;
+    row.ok = sends;
+}
+
+fn load(clients: usize, sends: u64) -> Variant {
+    variant(move |row| set_load(row, clients, sends))
+}
+
+/// A closed loop of a user's program.
+fn program(name: &'static str, clients: usize, sends: u64) -> Variant {
+    variant(move |row| {
+        set_load(row, clients, sends);
+        row.system = name.into();
+        row.mailbox = "-".into();
+        let promises = [Promise::Stores, Promise::Numbers, Promise::FreshReads];
+        row.promises = Some(Promises::of(&promises));
+    })
+}
+
+/// Returns the operations per second of the `nth` variant, over all trials.
+fn throughput(path: &Path, nth: usize) -> f64 {
+    let runs = ResultDir::open(path).unwrap().read_runs().unwrap();
+    let rows = runs.rows.into_iter().map(|(_, row)| row);
+    let own = rows.filter(|row| row.run_id.starts_with(&format!("variant-{nth}-")));
+    own.map(|row| row.ok as f64 / row.duration_s).sum::<f64>() / 3.0
+}
+
+fn markdown(paths: &[PathBuf]) -> String {
+    report::draft(paths).unwrap().report().markdown.clone()
+}
+
+fn first_screen(paths: &[PathBuf]) -> String {
+    let text = markdown(paths);
+    text.split_once("\n## ").unwrap().0.to_owned()
+}
+
+/// Checks the numbers that follow `start`, which are rounded to three digits.
+#[track_caller]
+fn assert_values(text: &str, start: &str, expected: &[f64]) {
+    let (_, rest) = text.split_once(start).expect(text);
+    let words = rest.split([' ', '(', '×']);
+    let found = words.filter_map(|word| word.replace(',', "").parse::<f64>().ok());
+    let found: Vec<f64> = found.take(expected.len()).collect();
+    assert_eq!(found.len(), expected.len(), "{text}");
+    for (found, expected) in found.iter().zip(expected) {
+        let error = (found / expected - 1.0).abs();
+        assert!(error <= 0.005, "{found} instead of {expected}: {rest}");
+    }
+}
+
+/// Returns the sentence that begins with `start`, and its caveats.
+fn finding<'t>(text: &'t str, start: &str) -> &'t str {
+    let rest = &text[text.find(start).expect(text)..];
+    rest.lines().next().unwrap()
+}
+
+#[test]
+fn a_dip_is_named_on_the_first_screen_and_in_its_section() {
+    let dir = tempfile::tempdir().unwrap();
+    let variants = vec![load(1, 3_100), load(8, 2_000), load(64, 4_000)];
+    let path = results(dir.path(), "dip", SUITE, variants);
+    let text = markdown(std::slice::from_ref(&path));
+    let sentence = finding(&text, "Going from 1 client to 64 clients");
+    let ends = [0, 2].map(|nth| throughput(&path, nth));
+    assert_values(sentence, "raises throughput from", &ends);
+    assert_values(sentence, "the worst throughput is", &[throughput(&path, 1)]);
+    assert!(sentence.ends_with(" with 8 clients."), "{sentence}");
+    assert_eq!(text.matches(sentence).count(), 2, "{text}");
+    assert_eq!(text.matches("Going from").count(), 2, "{text}");
+}
+
+#[test]
+fn a_dip_within_the_noise_is_not_named() {
+    let dir = tempfile::tempdir().unwrap();
+    let noisy = variant(|row| set_load(row, 8, [1_500, 4_000, 2_500][row.trial as usize - 1]));
+    let variants = vec![load(1, 3_100), noisy, load(64, 4_000)];
+    let text = first_screen(&[results(dir.path(), "noise", SUITE, variants)]);
+    assert!(!finding(&text, "Going from").contains("worst"), "{text}");
+}
+
+#[test]
+fn each_value_without_an_order_is_given() {
+    let dir = tempfile::tempdir().unwrap();
+    let modes = [
+        ("linearizable", 1_000, 3_000.0),
+        ("lease", 9_000, 200.0),
+        ("local", 8_000, 250.0),
+    ];
+    let variants = modes.map(|(mode, sends, median_us)| {
+        variant(move |row| {
+            row.consistency = mode.into();
+            row.ok = sends;
+            row.response_mean_us = Some(median_us);
+        })
+    });
+    let path = results(dir.path(), "modes", SUITE, variants.into());
+    let text = first_screen(std::slice::from_ref(&path));
+    let sentence = finding(&text, "Going from linearizable reads to lease reads");
+    let [slow, fast, other] = [0, 1, 2].map(|nth| throughput(&path, nth));
+    assert_values(sentence, "throughput from", &[slow, fast, fast / slow]);
+    assert_values(sentence, "with local reads, the throughput is", &[other]);
+    assert_values(sentence, "and the p50 latency is", &[0.25]);
+}
+
+#[test]
+fn a_finding_on_a_program_beside_two_systems_has_all_three() {
+    let dir = tempfile::tempdir().unwrap();
+    let etcd = variant(|row| {
+        set_load(row, 8, 3_000);
+        row.system = "etcd".into();
+    });
+    let variants = vec![load(8, 9_000), etcd, program("mine", 8, 500)];
+    let path = results(dir.path(), "systems", SUITE, variants);
+    let text = first_screen(std::slice::from_ref(&path));
+    let sentence = finding(&text, "Going from telegraft to mine");
+    let [own, etcd, mine] = [0, 1, 2].map(|nth| throughput(&path, nth));
+    assert_values(sentence, "lowers throughput from", &[own, mine]);
+    assert_values(sentence, "with etcd, the throughput is", &[etcd]);
+}
+
+#[test]
+fn a_slow_leader_and_a_slow_follower_are_both_given() {
+    let dir = tempfile::tempdir().unwrap();
+    let variants = vec![load(8, 300), load(8, 8_000), load(8, 8_500)];
+    let path = results(dir.path(), "slow", SUITE, variants);
+    let runs = path.join("runs.csv");
+    ensure_column(&runs, "slow_sync_time");
+    ensure_column(&runs, "slow_replica");
+    set_cells(&runs, "slow_sync_time", "20ms", |line, _| line > 1);
+    for nth in 0..3 {
+        set_cells(&runs, "slow_replica", &(nth + 1).to_string(), |_, row| {
+            row[1].starts_with(&format!("variant-{nth}-"))
+        });
+    }
+    let text = first_screen(std::slice::from_ref(&path));
+    let start = "Going from slow replica 1 as the leader to slow replica 3 as a follower";
+    let sentence = finding(&text, start);
+    let [leader, second, third] = [0, 1, 2].map(|nth| throughput(&path, nth));
+    assert_values(sentence, "raises throughput from", &[leader, third]);
+    let start = "with slow replica 2 as a follower, the throughput is";
+    assert_values(sentence, start, &[second]);
+}
+
+#[test]
+fn the_system_that_was_named_first_is_the_baseline_and_the_files_keep_their_rows() {
+    let dir = tempfile::tempdir().unwrap();
+    let variants = vec![
+        program("old", 1, 1_000),
+        program("new", 1, 500),
+        program("old", 4, 4_000),
+        program("new", 4, 1_000),
+    ];
+    let suite = format!("systems = [\"old\", \"new\"]\n{SUITE}");
+    let paths = [results(dir.path(), "versions", &suite, variants)];
+    let draft = report::draft(&paths).unwrap();
+    for text in [&draft.styled_summary(""), &draft.report().markdown] {
+        assert!(text.contains("old → new"), "{text}");
+        assert!(!text.contains("new → old"), "{text}");
+    }
+    let rates = [0, 1, 2, 3].map(|nth| throughput(&paths[0], nth));
+    let text = first_screen(&paths);
+    let sentence = finding(&text, "Going from old to new (4 clients");
+    assert_values(sentence, "lowers throughput from", &rates[2..]);
+
+    let json: Value = serde_json::from_str(&draft.json().unwrap()).unwrap();
+    let rows = json["tables"]["effects"]["rows"].as_array().unwrap();
+    let expected = [
+        ("new → old", rates[0] / rates[1]),
+        ("new → old", rates[2] / rates[3]),
+        ("1 → 4", rates[3] / rates[1]),
+        ("1 → 4", rates[2] / rates[0]),
+        ("old → new", rates[1] / rates[0]),
+        ("old → new", rates[3] / rates[2]),
+    ];
+    assert_eq!(rows.len(), expected.len(), "{rows:?}");
+    for (row, (change, ratio)) in rows.iter().zip(expected) {
+        assert_eq!(row["change"], change);
+        let error = row["ratio"].as_f64().unwrap() / ratio - 1.0;
+        assert!(error.abs() < 0.005, "{row} instead of {ratio}");
+    }
+}
+
+#[test]
+fn the_first_directory_of_a_program_counts_although_a_later_one_has_a_larger_effect() {
+    let dir = tempfile::tempdir().unwrap();
+    let longer = |clients, sends| {
+        variant(move |row| {
+            program("mine", clients, sends)(row);
+            row.duration_s = 0.8;
+        })
+    };
+    let variants = vec![longer(1, 1_000), longer(8, 1_500)];
+    let last = results(dir.path(), "final", SUITE, variants);
+    let variants = vec![program("mine", 1, 100), program("mine", 8, 800)];
+    let draft = results(dir.path(), "draft", SUITE, variants);
+    for paths in [[last.clone(), draft.clone()], [draft, last]] {
+        let text = first_screen(&paths);
+        let sentence = finding(&text, "Going from 1 client to 8 clients");
+        let ends = [0, 1].map(|nth| throughput(&paths[0], nth));
+        assert_values(sentence, "raises throughput from", &ends);
+        assert!(!sentence.contains("largest"), "{sentence}");
+    }
+}
+
+/// Writes a directory in which these replicas fail at these times, for the rest of the run.
+fn crashes(root: &Path, name: &str, faults: &[(&str, u64)], outage_ms: f64) -> PathBuf {
+    let planned = faults
+        .iter()
+        .map(|(role, at_ms)| format!(r#"{{ at = "{at_ms}ms", action = "kill", to = "{role}" }}"#));
+    let planned = planned.collect::<Vec<_>>().join(", ");
+    let suite = format!("{SUITE}faults = [{planned}]\n");
+    let outage = variant(move |row| row.failover_ms = Some(outage_ms));
+    let path = results(root, name, &suite, vec![outage]);
+    let mut events = Vec::new();
+    for trial in 1..=3 {
+        events.extend((1..).zip(faults).map(|(replica, (role, at_ms))| EventRow {
+            schema_version: SCHEMA_VERSION,
+            run_id: format!("variant-0-t{trial}"),
+            at_s: *at_ms as f64 / 1e3,
+            event: "kill".into(),
+            replica,
+            detail: (*role).to_owned(),
+        }));
+    }
+    let dir = ResultDir::open(&path).unwrap();
+    dir.append_events(&events).unwrap();
+    path
+}
+
+#[test]
+fn the_faults_that_cost_the_quorum_are_named_in_words() {
+    let dir = tempfile::tempdir().unwrap();
+    let all = [("follower", 50), ("follower", 60), ("leader", 70)];
+    let paths = [
+        crashes(dir.path(), "one", &[("leader", 50)], 150.0),
+        crashes(dir.path(), "all", &all, 250.0),
+    ];
+    let text = first_screen(&paths);
+    let sentence = finding(&text, "The write outage is");
+    let name = "the faults “kill follower at 50ms + kill follower at 60ms + kill leader at 70ms”";
+    let expected = format!("With 3 replicas, {name} caused a loss of quorum");
+    assert!(sentence.contains(&expected), "{sentence}");
+    assert!(sentence.contains(&format!("with {name}")), "{sentence}");
+    assert!(!sentence.contains("schedule"), "{sentence}");
+}
+
+#[test]
+fn several_experiments_each_have_a_finding_from_their_own_trials() {
+    let dir = tempfile::tempdir().unwrap();
+    let size = |replicas, sends| {
+        variant(move |row| {
+            row.replicas = replicas;
+            row.ok = sends;
+            row.config_hash = format!("{replicas} replicas, 64 clients");
+        })
+    };
+    // Both have this configuration, and the report's table pools its trials.
+    let paths = [
+        results(
+            dir.path(),
+            "sizes",
+            SUITE,
+            vec![size(1, 4_000), size(3, 2_000)],
+        ),
+        results(
+            dir.path(),
+            "loads",
+            SUITE,
+            vec![load(8, 700), size(3, 3_000)],
+        ),
+    ];
+    let text = first_screen(&paths);
+    for (path, start) in paths.iter().zip([
+        "*sizes*: Going from 1 replica to 3 replicas",
+        "*loads*: Going from 8 clients to 64 clients",
+    ]) {
+        let ends = [0, 1].map(|nth| throughput(path, nth));
+        assert_values(finding(&text, start), "throughput from", &ends);
+    }
+    assert_eq!(text.matches("Going from").count(), 2, "{text}");
+    assert!(!text.contains("](#settings)"), "{text}");
+}
+
+#[test]
+fn a_point_from_another_directory_or_build_is_drawn_but_gets_no_ratio() {
+    type Load = fn(usize, u64) -> Variant;
+    let cases: [(Load, &str); 2] = [
+        (
+            |clients, sends| program("mine", clients, sends),
+            "in another directory",
+        ),
+        (load, "on another machine or build"),
+    ];
+    for (load, origin) in cases {
+        let dir = tempfile::tempdir().unwrap();
+        let paths = [
+            results(
+                dir.path(),
+                "monday",
+                SUITE,
+                vec![load(1, 100), load(2, 200)],
+            ),
+            results(dir.path(), "tuesday", SUITE, vec![load(7, 900)]),
+        ];
+        if origin.contains("build") {
+            let later = ResultDir::open(&paths[1]).unwrap();
+            let mut environment = later.read_environment().unwrap();
+            environment.kernel += ".1";
+            fs::remove_file(paths[1].join("environment.json")).unwrap();
+            later.write_environment(&environment).unwrap();
+        }
+        let out = dir.path().join("out");
+        let text = report::write_all(&paths, &out).unwrap().markdown;
+        let sentence = finding(&text, "Going from 1 client to 2 clients");
+        let ends = [0, 1].map(|nth| throughput(&paths[0], nth));
+        assert_values(sentence, "raises throughput from", &ends);
+        let expected = format!("This does not cover what was measured {origin}: 7 clients.");
+        assert!(sentence.contains(&expected), "{sentence}");
+        assert!(!text.contains("→ 7"), "{text}");
+        let plot = fs::read_to_string(out.join("plots/throughput-clients.svg")).unwrap();
+        assert!(plot.contains(">7<"), "{plot}");
+    }
+}
