@@ -140,6 +140,7 @@ fn systems_are_paired_only_with_equal_delays() {
     let json: serde_json::Value = serde_json::from_str(&comparison.json()).unwrap();
     let rows = json["rows"].as_array().unwrap().iter();
     let mut pairs: Vec<_> = rows.map(|row| (&row["workload"], &row["system"])).collect();
+    pairs.sort_by_key(|(workload, system)| (workload.as_str(), system.as_str()));
     pairs.dedup();
     // Two systems are compared with the third, in each of six configurations.
     assert_eq!(pairs.len(), 12, "{pairs:?}");
