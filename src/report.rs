@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use telegraft_analysis::export::{self, FileNames};
 use telegraft_analysis::report::{
-    ForeignReport, default_out, draft_with, is_criterion, is_user_table, write_paper_with,
+    Arguments, ForeignReport, default_out, draft_of, is_criterion, is_user_table, write_paper_with,
 };
 use telegraft_analysis::write_up::{Outcome, write_up_with};
 use telegraft_cluster::say;
@@ -31,6 +31,9 @@ Examples:
     telegraft bench exam --out results/my-exam
     telegraft report results/my-exam --paper paper
     cd paper && pdflatex main && pdflatex main && pdflatex main
+
+  Make one experiment of two directories, and add a second experiment:
+    telegraft report network=delay,loss crash --paper paper
 
   Make tables and plots of your own results, or of criterion's:
     telegraft report nodes3.csv nodes5.csv
@@ -69,6 +72,7 @@ results. Their path is relative to the Markdown file.";
 pub(crate) struct Args {
     /// Result directories, or directories that contain some, CSV files, or criterion's directory.
     ///
+    /// `NAME=DIR,DIR` makes these directories one experiment with that name. A repeated NAME adds directories.
     /// A file is a `runs.csv` under any name, or your own table with one row per run or request.
     /// With several such tables, what differs in their paths becomes a label.
     /// With `--export hdr-percentiles` also HdrHistogram logs, including those of other tools.
@@ -99,7 +103,9 @@ pub(crate) struct Args {
     /// Write a paper about the results, as a LaTeX project.
     ///
     /// `main.tex` is written once and is then yours. The next time, only the files in `generated/` change.
-    /// Each sweep, fault or search gets a subsection, which inputs your `discussion-NAME.tex`.
+    /// The built-in suites and similar runs answer the paper's questions. Every other experiment gets a subsection,
+    /// and so does each `NAME=DIR,DIR`. A subsection inputs your `discussion-NAME.tex`. To change it, copy
+    /// `generated/experiment-NAME.tex` beside `main.tex`.
     #[arg(long, value_name = "OUT", help_heading = INSTEAD_HEADING)]
     #[arg(conflicts_with_all = ["out", "export", "write_up", "ReportArgs"])]
     paper: Option<PathBuf>,
@@ -134,7 +140,9 @@ enum Export {
     Json,
 }
 
-pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
+pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
+    let arguments = Arguments::parse(&args.directories)?;
+    args.directories.clone_from(&arguments.paths);
     // clap requires a directory.
     let default_directory = default_out(&args.directories[0]);
     let out = args.out.as_ref().unwrap_or(&default_directory);
@@ -162,7 +170,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         ));
     }
     if let Some(out) = &args.paper {
-        return paper(&args, out);
+        return paper(&args, &arguments, out);
     }
     if let Some(directory) = criterion {
         let is_mixed = args.directories.len() > 1;
@@ -177,7 +185,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     }
     match args.export {
         Some(Export::Json) => {
-            let draft = draft_with(&args.directories, &args.percentile_args.percentiles)?;
+            let draft = draft_of(&arguments, &args.percentile_args.percentiles)?;
             return export_json(&args, &draft.json()?);
         }
         Some(Export::HdrPercentiles) => return export_percentiles(&args, out),
@@ -191,7 +199,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         _ => "the same command with --details".to_owned(),
     };
     publish::publish(
-        &draft_with(&args.directories, percentiles)?.with_png(args.png),
+        &draft_of(&arguments, percentiles)?.with_png(args.png),
         &args.directories,
         out,
         &details,
@@ -259,13 +267,18 @@ fn publish_imported(args: &Args, report: &ForeignReport, out: &Path) -> Result<E
 }
 
 /// Runs `--paper`.
-fn paper(args: &Args, out: &Path) -> Result<Exit, Failure> {
-    let paper = write_paper_with(&args.directories, &args.percentile_args.percentiles, out)?;
+fn paper(args: &Args, arguments: &Arguments, out: &Path) -> Result<Exit, Failure> {
+    let paper = write_paper_with(arguments, &args.percentile_args.percentiles, out)?;
     if !args.quiet || args.directories.len() > 1 {
-        say!("{}", paper.origin);
+        if paper.contents.is_empty() {
+            say!("{}", paper.origin);
+        }
+        for line in &paper.contents {
+            say!("{line}");
+        }
     }
     let result_directories = args.directories.iter().filter(|path| !is_criterion(path));
-    if result_directories.count() > 1 {
+    if result_directories.count() > 1 && paper.contents.is_empty() {
         say!("note: with several directories, some macros get the directory's name.");
     }
     for note in &paper.left_out {

@@ -74,8 +74,7 @@ fn blanks_in_outputs(results: &Path) -> Vec<String> {
     draft.write(&out).unwrap();
     write_paper(&paths, &dir.path().join("paper")).unwrap();
     let mut paper = String::new();
-    for file in fs::read_dir(dir.path().join("paper/generated")).unwrap() {
-        let path = file.unwrap().path();
+    for (path, _) in crate::files(&dir.path().join("paper/generated")) {
         if path.extension().unwrap() == "tex" {
             paper += &fs::read_to_string(path).unwrap();
         }

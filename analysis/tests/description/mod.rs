@@ -142,8 +142,7 @@ fn set_up(table: &str) -> &str {
 
 fn latex_words(directory: &Path) -> String {
     let mut text = String::new();
-    for file in fs::read_dir(directory).unwrap() {
-        let path = file.unwrap().path();
+    for (path, _) in crate::files(directory) {
         if path.extension().is_some_and(|ending| ending == "tex") {
             text += &fs::read_to_string(path).unwrap();
         }

@@ -64,7 +64,8 @@ fn a_join_that_outlasts_its_run_makes_the_duration_a_lower_bound() {
 fn the_paper_has_the_timeline_and_the_duration_of_a_join() {
     let generated = paper(joins(&[Some(3.0), Some(4.0), Some(8.0)]).path());
     for (name, expected) in [
-        ("subsections", "\\label{fig:timeline}"),
+        ("subsections", "\\label{fig:timeline-"),
+        ("aliases", "\\label{fig:timeline}"),
         ("subsections", "\\label{tab:maintenance"),
         ("subsections", "join time is 3.00~s"),
         ("abstract", "join time is 3.00~s"),

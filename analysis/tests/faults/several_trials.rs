@@ -123,7 +123,7 @@ fn a_sweep_tells_the_clients_wait_from_the_election_and_plots_each_system() {
         }
     }
     let figures = generated("subsections");
-    for expected in ["variant-0-t2", "variant-1-t3", "{fig:timeline}"] {
+    for expected in ["variant-0-t2", "variant-1-t3", "{fig:timeline-2-"] {
         assert!(figures.contains(expected), "{expected} in {figures}");
     }
 }

@@ -178,7 +178,8 @@ fn only_the_files_have_the_phases_of_an_open_loop_without_percentiles() {
         }
         let draft = report::draft(&[dir.path().to_owned()]).unwrap();
         draft.write(dir.path()).unwrap();
-        let latex = paper(dir.path())("subsections").replace('~', " ");
+        let generated = paper(dir.path());
+        let latex = (generated("subsections") + &generated("aliases")).replace('~', " ");
         let phase = "0s: no fault";
         let report = draft.report();
         let summary = draft.styled_summary("");

@@ -123,7 +123,11 @@ impl Output<'_> {
                 let text: String = files
                     .filter_map(|file| fs::read_to_string(file.unwrap().path()).ok())
                     .collect();
-                names.all(|name| text.contains(&format!("{{{name}}}")))
+                // A table's label may end with a macro that numbers it.
+                names.all(|name| {
+                    text.contains(&format!("{{{name}}}"))
+                        || text.contains(&format!("\\label{{{name}\\"))
+                })
             }
             _ => panic!("unknown kind of key: {kind} {key}"),
         }

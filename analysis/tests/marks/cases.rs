@@ -230,7 +230,7 @@ fn the_saturation_table_marks_late_runs_but_not_the_overload_that_it_measures() 
 #[test]
 fn the_paper_gives_the_reason_where_it_quotes_a_marked_ratio() {
     for (suite, file) in [
-        ("mine", "experiment-results.tex"),
+        ("mine", "results/finding.tex"),
         ("default", "conclusions.tex"),
     ] {
         let dir = result(suite, Flaw::Stall, 7_000);

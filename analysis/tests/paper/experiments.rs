@@ -40,12 +40,12 @@ pub(super) fn plain(latex: &str) -> String {
     text.replace("$-$", "-").replace("$\\times$", "×")
 }
 
-fn set_size(row: &mut RunRow, replicas: usize) {
+pub(super) fn set_size(row: &mut RunRow, replicas: usize) {
     row.replicas = replicas;
     row.ok = 2_790 / replicas as u64;
 }
 
-fn sizes(root: &Path, name: &str) -> PathBuf {
+pub(super) fn sizes(root: &Path, name: &str) -> PathBuf {
     results(
         root,
         name,
@@ -54,7 +54,7 @@ fn sizes(root: &Path, name: &str) -> PathBuf {
 }
 
 /// Its first configuration is the second of [`sizes`], with another throughput.
-fn delays(root: &Path, name: &str) -> PathBuf {
+pub(super) fn delays(root: &Path, name: &str) -> PathBuf {
     let delayed: Edit = |row| {
         row.rtt_us = Some(20_000);
         row.ok = 93;
@@ -75,7 +75,7 @@ pub(super) fn names(files: &BTreeMap<String, String>) -> Vec<&str> {
 }
 
 /// Returns the labels of all generated files.
-fn labels(files: &BTreeMap<String, String>) -> Vec<&str> {
+pub(super) fn labels(files: &BTreeMap<String, String>) -> Vec<&str> {
     let texts = files.iter().filter(|(name, _)| name.ends_with(".tex"));
     let labels = texts.flat_map(|(_, text)| text.split("\\label{").skip(1));
     labels
@@ -84,7 +84,7 @@ fn labels(files: &BTreeMap<String, String>) -> Vec<&str> {
 }
 
 #[track_caller]
-fn assert_unique_labels(files: &BTreeMap<String, String>) {
+pub(super) fn assert_unique_labels(files: &BTreeMap<String, String>) {
     let mut labels = labels(files);
     labels.sort_unstable();
     assert!(
@@ -112,7 +112,7 @@ fn separate_experiments_keep_their_order_and_their_own_values() {
             for file in [&own, "abstract.tex", "conclusions.tex"] {
                 assert!(files[file].contains(finding), "{}", files[file]);
             }
-            assert!(files[&own].contains(&format!("\\input{{discussion-{name}.tex}}")));
+            assert!(files[&own].contains(&format!("Discussion{{discussion-{name}.tex}}")));
         }
         for label in [
             "tab:results-sizes",
@@ -124,18 +124,12 @@ fn separate_experiments_keep_their_order_and_their_own_values() {
         assert!(files["method.tex"].contains("12 runs of 4 configurations"));
         assert!(files.values().all(|text| !text.contains("\\gap")));
 
-        // Adding a directory changes no label.
         assert_unique_labels(&files);
-        let first = format!("experiment-{}.tex", order[0]);
-        let mut alone = paper(&paths[..1]);
-        alone.retain(|name, _| *name == first);
-        assert!(labels(&alone).contains(&"tab:results"));
-        for label in labels(&alone) {
-            assert!(
-                files[&first].contains(&format!("\\label{{{label}")),
-                "{label}"
-            );
-        }
+        let short_label = format!(
+            "{{generated/{}/table-results}}{{table}}{{\\label{{tab:results\\",
+            order[0]
+        );
+        assert!(files["aliases.tex"].contains(&short_label));
     }
 }
 
@@ -361,6 +355,23 @@ fn a_dropped_experiment_loses_its_file_and_its_discussion_gets_a_note() {
 #[test]
 fn a_search_states_its_rate_and_does_not_count_its_probes_as_missed_slos() {
     let files = paper(&[data("search")]);
-    assert!(files["conclusions.tex"].contains("meet the SLO"));
+    let probes = fs::read_to_string(data("search").join("find-max.csv")).unwrap();
+    let mut reader = csv::Reader::from_reader(probes.as_bytes());
+    let rows = reader.deserialize::<BTreeMap<String, String>>().flatten();
+    let met = rows.filter(|row| row["meets"] == "true");
+    let highest = met
+        .map(|row| row["rate_per_s"].parse::<f64>().unwrap())
+        .reduce(f64::max);
+    let expected = format!(" {} ops/s", highest.unwrap());
+    for name in ["experiment-search.tex", "abstract.tex", "conclusions.tex"] {
+        let text = plain(&files[name]).replace(',', "");
+        let sentence = text
+            .split(". ")
+            .find(|sentence| sentence.contains("meet the SLO"));
+        assert!(
+            sentence.is_some_and(|sentence| sentence.contains(&expected)),
+            "{expected} in {text}"
+        );
+    }
     assert!(!files["threats.tex"].contains("missed"));
 }

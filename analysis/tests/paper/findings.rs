@@ -60,7 +60,8 @@ fn assert_close(found: &[f64], expected: &[f64], tolerance: f64) {
     }
 }
 
-/// Returns the texts that must state the first finding.
+/// Returns the texts that must state the first finding: the subsection, the abstract, the conclusions
+/// and the report's first screen.
 fn texts(path: &Path) -> [String; 4] {
     let files = paper(&[path.to_owned()]);
     let draft = report::draft(&[path.to_owned()]).unwrap();
@@ -111,17 +112,19 @@ fn a_sweep_states_both_ends_their_ratios_and_a_peak_between_them() {
     let logs = [0, 1, 2].map(|at| (after[at] / before[at]).ln());
     let latency_ratio = with_interval(mean(logs).exp(), logs.map(|log| log - mean(logs)));
 
-    for text in texts(&path) {
+    // The abstract has no ratio, and the conclusions have no CI.
+    for (text, count) in texts(&path).into_iter().zip([3, 0, 1, 3]) {
         let throughput = numbers_after(&text, "from 1 client to 64 clients raises throughput");
         assert_close(&throughput, &[mean(low), mean(high)], 0.005);
-        assert_close(&throughput[2..], &throughput_ratio, 0.02);
+        assert_close(&throughput[2..], &throughput_ratio[..count], 0.02);
         let latency = numbers_after(&text, "lowers p50 latency");
         // All operations of a trial take the same time, and the first trial has the median.
         assert_close(&latency, &[before[0], after[0]], 0.005);
-        assert_close(&latency[2..], &latency_ratio.map(as_percent), 0.02);
+        assert_close(&latency[2..], &latency_ratio.map(as_percent)[..count], 0.02);
         let best = numbers_after(&text, "the best throughput is");
         assert_close(&best, &[mean(peak)], 0.005);
-        assert!(text.contains(") with 8 clients."), "{text}");
+        assert!(text.contains(" with 8 clients."), "{text}");
+        assert_eq!(text.contains("95 % CI"), count == 3, "{text}");
     }
 }
 
@@ -134,7 +137,7 @@ fn a_peak_within_the_noise_is_not_named_and_a_wide_ci_is_inconclusive() {
         |row| set_clients(row, 64, [1_500, 600, 1_000], [1_000.0; 3]),
     ];
     for text in texts(&results(dir.path(), "clients", &edits)) {
-        assert!(text.contains("ops/s (inconclusive: "), "{text}");
+        assert!(text.contains("ops/s (inconclusive"), "{text}");
         assert!(!text.contains("the best"), "{text}");
     }
 }
@@ -154,7 +157,7 @@ fn a_tail_that_grows_much_more_than_the_median_is_stated() {
             histogram.record_n(tail_us, count / 20).unwrap();
             histogram
         });
-        let text = plain(&paper(&[dir.path().to_owned()])["abstract.tex"]);
+        let text = plain(&paper(&[dir.path().to_owned()])["conclusions.tex"]);
         assert!(text.contains("Going from"), "{text}");
         let tail = "raises p99 latency from 2.00 to 60.0 ms (30×";
         assert_eq!(text.contains(tail), has_tail, "{text}");
@@ -224,12 +227,10 @@ fn each_configuration_with_a_fault_has_its_outage() {
         expected.extend(with_interval(mean(outages), deviations));
         expected.push(replicas as f64);
     }
-    for text in texts(&path) {
-        assert_close(
-            &numbers_after(&text, "the write outage is"),
-            &expected,
-            0.005,
-        );
+    let without_cis = [0, 3, 4, 7].map(|at| expected[at]);
+    let forms: [&[f64]; 4] = [&expected, &without_cis, &without_cis, &expected];
+    for (text, expected) in texts(&path).iter().zip(forms) {
+        assert_close(&numbers_after(text, "the write outage is"), expected, 0.005);
     }
 }
 

@@ -5,6 +5,7 @@ mod exam;
 mod experiments;
 mod findings;
 mod preconditions;
+mod revising;
 mod saturation;
 mod statements;
 mod subject;
@@ -135,10 +136,10 @@ fn a_sweep_of_two_settings_has_a_sentence_on_each_and_its_tables_and_figures() {
         "replicas (1, 3 and 5)",
         "to 256 clients (5 replicas, where the effect is largest) raises",
         "Going from 1 replica to 5 replicas (",
-        "Response time vs throughput",
         "41200",
         "1650",
-        "tab:latency\\",
+        "% \\ExperimentPiece{generated/results/figure-latency-by-throughput}",
+        "% \\ExperimentPiece{generated/results/table-latency}",
     ] {
         assert!(text.contains(expected), "{expected} in {text}");
     }

@@ -55,17 +55,40 @@ fn add_situation(path: &Path, system: &str, outcome: &str) {
     fs::write(path.join("situations.json"), file.to_string()).unwrap();
 }
 
-/// Returns the generated texts and plots by their names.
+/// Returns the generated texts and plots of the paper in `out`, by their paths below `generated/`.
+pub(super) fn generated(out: &Path) -> BTreeMap<String, String> {
+    let directory = out.join("generated");
+    let read = |(path, bytes): (PathBuf, Vec<u8>)| {
+        let name = path.strip_prefix(&directory).unwrap().display().to_string();
+        (
+            name,
+            String::from_utf8_lossy(&bytes).replace("\\allowbreak{}", ""),
+        )
+    };
+    crate::files(&directory).into_iter().map(read).collect()
+}
+
+/// Writes a paper, and returns its generated files. A subsection has the text of the pieces that it
+/// shows, and these have no entries of their own.
 pub(super) fn paper(paths: &[PathBuf]) -> BTreeMap<String, String> {
     let out = tempfile::tempdir().unwrap();
     write_paper(paths, out.path()).unwrap();
-    let files = fs::read_dir(out.path().join("generated")).unwrap();
-    let read = |file: fs::DirEntry| {
-        let text =
-            String::from_utf8_lossy(&fs::read(file.path()).unwrap()).replace("\\allowbreak{}", "");
-        (file.file_name().into_string().unwrap(), text)
-    };
-    files.map(|file| read(file.unwrap())).collect()
+    let mut files = generated(out.path());
+    let pieces: Vec<_> = files
+        .extract_if(.., |name, _| name.contains('/') && name.ends_with(".tex"))
+        .collect();
+    for (name, piece) in pieces {
+        let (experiment, _) = name.split_once('/').unwrap();
+        let line = format!(
+            "\n\\ExperimentPiece{{generated/{}}}",
+            name.trim_end_matches(".tex")
+        );
+        let subsection = files
+            .get_mut(&format!("experiment-{experiment}.tex"))
+            .unwrap();
+        *subsection = subsection.replace(&line, &format!("\n{piece}"));
+    }
+    files
 }
 
 pub(super) fn summary(paths: &[PathBuf]) -> Summary {

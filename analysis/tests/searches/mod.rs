@@ -135,8 +135,8 @@ fn searches_are_named_by_what_differs_and_keep_their_finished_repeats() {
     }
     let paper = dir.path().join("paper");
     report::write_paper(&[monday, tuesday], &paper).unwrap();
-    let files = fs::read_dir(paper.join("generated")).unwrap();
-    let mut texts = files.filter_map(|file| fs::read_to_string(file.unwrap().path()).ok());
+    let files = crate::files(&paper.join("generated")).into_iter();
+    let mut texts = files.filter_map(|(_, bytes)| String::from_utf8(bytes).ok());
     assert!(texts.any(|text| text.contains("SLO") && text.contains("7ms")));
 }
 
@@ -155,7 +155,7 @@ fn the_paper_of_searches_is_about_their_highest_rates_and_not_their_probes() {
     }
     assert!(!text.contains("varies") && !text.contains("p50"), "{text}");
     assert!(generated("subsections").contains("\\label{tab:capacity"));
-    assert!(generated("subsections").contains("speed.pdf}\n\\caption{Highest"));
+    assert!(generated("subsections").contains("capacity.pdf}\n\\caption{Highest"));
 }
 
 #[test]

@@ -40,10 +40,48 @@ PNinetyNineRatioNumerator and PNinetyNineRatioDenominator.
 
 /// Returns the content of `values.tex`; empty if there are no numbers.
 pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
-    let mut defined = summary_macros(summary);
+    let mut macros = Macros::default();
+    macros.add("", context, summary);
+    macros.into_file()
+}
+
+/// Returns the groups with only the trials of the first experiment that measured them all. Returns
+/// `None` if no experiment did. Each of the `experiments` lists its directories.
+fn in_first_experiment<'a>(
+    groups: &[&Group<'a>],
+    experiments: &[Vec<usize>],
+) -> Option<Vec<Group<'a>>> {
+    let directories = experiments.iter().find(|directories| {
+        let is_measured = |group: &&Group<'_>| {
+            group
+                .included_runs
+                .iter()
+                .any(|run| directories.contains(&run.source))
+        };
+        groups.iter().all(is_measured)
+    })?;
+    let parts = groups.iter().map(|group| {
+        let mut runs = group.runs.clone();
+        runs.retain(|run| directories.contains(&run.source));
+        // The labels name the macros.
+        let mut part = group.part(runs);
+        part.label.clone_from(&group.label);
+        part.key_label.clone_from(&group.key_label);
+        part.macro_label.clone_from(&group.macro_label);
+        part.labelled.clone_from(&group.labelled);
+        part
+    });
+    Some(parts.collect())
+}
+
+fn define_ratios(defined: &mut Macros, context: &Context<'_>, experiments: &[Vec<usize>]) {
+    let ratios = |group, base| match in_first_experiment(&[group, base], experiments) {
+        Some(parts) => ratios(&parts[0], &parts[1]),
+        None => ratios(group, base),
+    };
     let sizes = replicas::pairs(context).into_iter();
     let sizes = sizes.map(|(group, base)| (macro_prefix(group, ""), ratios(group, base)));
-    define_rows(&mut defined, TableId::Replicas, sizes);
+    define_rows(defined, TableId::Replicas, sizes);
     let changes = settings::pairs(context).into_iter();
     let changes = changes.map(|pair| {
         (
@@ -51,7 +89,10 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
             ratios(pair.group, pair.base),
         )
     });
-    define_rows(&mut defined, TableId::Settings, changes);
+    define_rows(defined, TableId::Settings, changes);
+}
+
+fn define_other_values(defined: &mut Macros, context: &Context<'_>) {
     let lower_bounds = floor::with_lower_bounds(context)
         .into_iter()
         .map(|(group, ms)| {
@@ -62,7 +103,7 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
                 vec![("Floor", floor), ("SendPFifty", p50)],
             )
         });
-    define_rows(&mut defined, TableId::Floor, lower_bounds);
+    define_rows(defined, TableId::Floor, lower_bounds);
     let faulty = systems::side_by_side(context, &context.select(Group::has_faults));
     let outages = faulty.into_iter().flatten().map(|group| {
         let [mut outage, _] = measurement(&group.measure(ALL, Metric::Outage));
@@ -72,7 +113,7 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
         }
         (macro_prefix(group, ""), vec![("Outage", outage)])
     });
-    define_rows(&mut defined, TableId::Failover, outages);
+    define_rows(defined, TableId::Failover, outages);
     let stress = stress::values(context).into_iter();
     let stress = stress.map(|(name, cell)| (format!("Stress{name}"), cell));
     defined.define(
@@ -81,21 +122,53 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
     );
     let versions = Versions::find(context).map(|versions| versions.values());
     defined.define("Before and after", versions.unwrap_or_default());
-    if defined.text.is_empty() {
-        defined.text
-    } else {
-        FILE_HEADER.to_owned() + &defined.text
-    }
 }
 
 /// The macros so far.
 #[derive(Debug, Default)]
-struct Macros {
+pub(crate) struct Macros {
     text: String,
     names: HashSet<String>,
+    /// Begins the names of the next macros.
+    prefix: String,
 }
 
 impl Macros {
+    /// Returns the macros of several `experiments`, each of which lists its directories. They have the
+    /// names that [`values`] gives them. No table pools the trials of two experiments, so a value has
+    /// those of the first.
+    pub(crate) fn of_first_experiments(pooled: &Context<'_>, experiments: &[Vec<usize>]) -> Macros {
+        let mut unpooled = pooled.part(pooled.data);
+        unpooled.is_part_of_sweep = pooled.is_part_of_sweep;
+        for group in &mut unpooled.groups {
+            if let Some(mut parts) = in_first_experiment(&[group], experiments) {
+                *group = parts.remove(0);
+            }
+        }
+        let mut macros = Macros::default();
+        define_summary(&mut macros, &Summary::new(&unpooled));
+        define_ratios(&mut macros, pooled, experiments);
+        define_other_values(&mut macros, &unpooled);
+        macros
+    }
+
+    /// Appends the macros of a report, with `prefix` before their names.
+    pub(crate) fn add(&mut self, prefix: &str, context: &Context<'_>, summary: &Summary) {
+        prefix.clone_into(&mut self.prefix);
+        define_summary(self, summary);
+        define_ratios(self, context, &[]);
+        define_other_values(self, context);
+    }
+
+    /// Returns the content of `values.tex`; empty if there are no numbers.
+    pub(crate) fn into_file(self) -> String {
+        if self.text.is_empty() {
+            self.text
+        } else {
+            FILE_HEADER.to_owned() + &self.text
+        }
+    }
+
     /// Appends macros below a comment. The first definition of a name stays. LaTeX reports the use
     /// of an unknown number as an undefined macro.
     fn define(&mut self, comment: &str, macros: Vec<(String, Cell)>) {
@@ -103,6 +176,7 @@ impl Macros {
             let _ = writeln!(self.text, "\n% {}", one_line(comment));
         }
         for (name, cell) in macros {
+            let name = format!("{}{name}", self.prefix);
             if cell != Cell::Unknown && self.names.insert(name.clone()) {
                 let _ = writeln!(self.text, "\\newcommand{{\\{name}}}{{{}}}", cell.latex());
             }
@@ -163,8 +237,7 @@ fn ratios(group: &Group<'_>, base: &Group<'_>) -> Quantities {
     ]
 }
 
-fn summary_macros(summary: &Summary) -> Macros {
-    let mut defined = Macros::default();
+fn define_summary(defined: &mut Macros, summary: &Summary) {
     let rows = named_rows(&summary.rows);
     for (row, name) in rows.iter().zip(names(&rows)) {
         let [throughput, interval] = estimate(row.ops_per_s);
@@ -185,7 +258,6 @@ fn summary_macros(summary: &Summary) -> Macros {
         let macros = macros.into_iter().chain(percentiles).collect();
         defined.define(&configuration(row), macros);
     }
-    defined
 }
 
 /// Returns the rows that get macros. A sweep's `is_main` rows appear twice: with their settings,
@@ -259,7 +331,7 @@ fn setting_ids(row: &Row) -> String {
 
 /// Returns the words of a text as letters: `WriteHeavy` for `write-heavy`, `RateTwoK` for
 /// `rate-2k`.
-fn camel_case(text: &str) -> String {
+pub(in crate::report) fn camel_case(text: &str) -> String {
     let mut camel_case = String::new();
     for word in text.split(|c: char| !c.is_ascii_alphanumeric()) {
         let mut rest = word;
@@ -425,9 +497,10 @@ mod tests {
             answers: Vec::new(),
             notes: Vec::new(),
         };
-        let text = summary_macros(&summary).text;
+        let mut macros = Macros::default();
+        define_summary(&mut macros, &summary);
         assert_eq!(
-            text,
+            macros.text,
             "\n% write-heavy \\end{document}\n\
              \\newcommand{\\ThreeReplicasWriteHeavyEndDocumentThroughput}{\\num{18800}}\n\
              \\newcommand{\\ThreeReplicasWriteHeavyEndDocumentInterval}\

@@ -5,12 +5,14 @@ use super::conclusions::{
 };
 use super::experiments::description::Design;
 use super::experiments::subsection::Experiment;
-use super::method::{directories_sentence, machines};
+use super::method::directories_sentence;
 use super::{Results, latency, latex, speed};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
+use crate::input::data::Data;
+use crate::input::machine_and_build::{HOST, MACHINE, OfEnvironment};
 use crate::input::system::Subject;
-use crate::lists::present;
+use crate::lists::{distinct, listed, present};
 use crate::report::document::{Text, doubts};
 use crate::report::sections::results::failover;
 use crate::report::sections::results::growth::durations::join_sentence;
@@ -23,41 +25,48 @@ use crate::report::wording::{caveats, cells, site};
 
 const CAVEATS: &str = "Some results have caveats, which the evaluation states.";
 
-const SEVERAL_MACHINES: &str =
-    "The experiments ran on different machines or builds, which the method names.";
+const ONE_MACHINE_EACH: &str = "In each run, the replicas and the load generator shared one machine, and communicated over loopback.";
 
 /// The results of more experiments would not fit on the title page.
 const MAX_EXPERIMENTS: usize = 5;
 
 pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> String {
     let versions = results.versions.as_ref();
-    let mut paragraphs = vec![
-        paragraph(opening(results, experiments)),
-        paragraph(performance(&results.questions.context, versions)),
+    let directories = directories_sentence(results.presented.context.data, versions);
+    let mut parts = vec![
+        opening(results, experiments),
+        performance(&results.questions.context, versions),
+        headlines(experiments),
+        faults_and_overload(results),
+        present([
+            // Each subsection names its directories.
+            experiments.is_empty().then_some(directories),
+            has_caveats(results, experiments).then(|| CAVEATS.to_owned()),
+        ]),
     ];
-    paragraphs.extend(experiments.iter().take(MAX_EXPERIMENTS).map(|experiment| {
-        let result = Text::plain(format!(" {}", experiment.result(1)));
-        Text::emphasis(format!("{}.", experiment.heading)).then(result)
-    }));
-    if experiments.len() > MAX_EXPERIMENTS {
-        let others = pluralize(experiments.len() - MAX_EXPERIMENTS, "more experiment");
-        let sentence = format!("The conclusions also have the results of {others}.");
-        paragraphs.push(Text::plain(sentence));
+    // The answers to the questions are too long for one paragraph.
+    if !experiments.is_empty() && !answers_title(&results.questions.context) {
+        parts = vec![parts.concat()];
     }
-    paragraphs.push(paragraph(faults_and_overload(results)));
-    paragraphs.push(paragraph(present([
-        Some(directories_sentence(
-            results.presented.context.data,
-            versions,
-        )),
-        has_caveats(results, experiments).then(|| CAVEATS.to_owned()),
-    ])));
+    let mut paragraphs: Vec<Text> = parts.into_iter().map(paragraph).collect();
     paragraphs.retain(|text| !text.content().is_empty());
     let text: String = paragraphs.iter().map(latex::paragraph).collect();
     format!(
         "\\begin{{abstract}}\n\\noindent {}\n\\end{{abstract}}\n",
         text.trim_end()
     )
+}
+
+fn headlines(experiments: &[Experiment<'_>]) -> Vec<String> {
+    let first = experiments.iter().take(MAX_EXPERIMENTS);
+    let mut sentences: Vec<String> = first.map(Experiment::headline).collect();
+    if experiments.len() > MAX_EXPERIMENTS {
+        let others = pluralize(experiments.len() - MAX_EXPERIMENTS, "more experiment");
+        sentences.push(format!(
+            "The conclusions also have the results of {others}."
+        ));
+    }
+    sentences
 }
 
 fn paragraph(sentences: Vec<String>) -> Text {
@@ -91,13 +100,49 @@ fn opening(results: &Results<'_>, experiments: &[Experiment<'_>]) -> Vec<String>
         answers_title(&results.questions.context).then(|| question.to_owned()),
         Some(format!("This report evaluates {subject}.")),
     ]);
-    let presented = results.presented.context.data;
-    if !experiments.is_empty() && machines(presented).is_some() {
-        sentences.push(SEVERAL_MACHINES.to_owned());
-    } else {
+    if experiments.is_empty() {
         sentences.extend(data.runs.first().map(|run| site::sentence(data, run)));
+    } else {
+        sentences.extend(sites(results.presented.context.data));
     }
     sentences
+}
+
+/// Says what holds for the machines of all runs, and what differs between the experiments.
+fn sites(data: &Data) -> Vec<String> {
+    let Some(first) = data.runs.first() else {
+        return Vec::new();
+    };
+    let varies =
+        |(_, value): &(&str, OfEnvironment)| distinct(data.environments().map(value)).len() > 1;
+    let has_several_machines = varies(&HOST) || MACHINE.iter().any(varies);
+    let site = site::sentence(data, first);
+    let common = if data.runs.iter().all(site::is_local) {
+        Some(if has_several_machines {
+            ONE_MACHINE_EACH.to_owned()
+        } else {
+            site
+        })
+    } else {
+        let is_common = data
+            .runs
+            .iter()
+            .all(|run| site::sentence(data, run) == site);
+        is_common.then_some(site)
+    };
+    let versions = distinct(data.environments().map(|environment| &environment.version));
+    let differences = present([
+        (has_several_machines || common.is_none()).then(|| "machines".to_owned()),
+        (versions.len() > 1)
+            .then(|| format!("versions of Telegraft ({})", listed(&versions, "and"))),
+    ]);
+    let differences = (!differences.is_empty()).then(|| {
+        format!(
+            "The experiments used different {}.",
+            listed(&differences, "and")
+        )
+    });
+    present([common, differences])
 }
 
 fn main_group<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {

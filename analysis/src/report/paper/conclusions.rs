@@ -17,6 +17,7 @@ use crate::groups::pairing::{Difference, difference};
 use crate::lists::{listed, present, text_if};
 use crate::number::{percent_off, sig3};
 use crate::report::document::{Text, doubts};
+use crate::report::sections::finding::Form;
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::versions::Versions;
@@ -95,12 +96,20 @@ pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> St
     ]);
     all.extend(RULES.into_iter().filter_map(draw));
     all.extend(results.versions.as_ref().and_then(versions_conclusion));
-    all.extend(experiments.iter().map(|experiment| Conclusion {
-        lesson: format!("{}.", experiment.heading),
-        reasons: vec![experiment.result(usize::MAX)],
-        caveats: experiment.caveats(),
-    }));
-    itemize(all.iter().map(item))
+    itemize(
+        all.iter()
+            .map(item)
+            .chain(experiments.iter().map(experiment_item)),
+    )
+}
+
+fn experiment_item(experiment: &Experiment<'_>) -> String {
+    let heading = prose(&Text::plain(&experiment.heading));
+    let findings = prose(&Text::plain(experiment.findings_in(Form::WithRatio)));
+    format!(
+        "\\textbf{{{heading}}} (Section~{}). {findings}",
+        experiment.reference()
+    )
 }
 
 fn item(conclusion: &Conclusion) -> String {

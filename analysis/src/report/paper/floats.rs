@@ -1,9 +1,9 @@
 //! The figures and tables of one section of the paper, with their labels and files.
 
-use std::collections::{HashMap, HashSet};
-use std::iter::zip;
+use std::collections::HashSet;
 
 use super::experiments::PartReport;
+use super::generated::GeneratedFile;
 use super::latex::{GENERATED, paragraph};
 use crate::lists::{distinct, listed, present};
 use crate::report::document::{Document, Figure, Table, Text};
@@ -17,9 +17,26 @@ pub(super) struct NamedFigure {
     pub(super) figure: Figure,
 }
 
-impl NamedFigure {
-    pub(super) fn is_same_plot(&self, other: &NamedFigure) -> bool {
-        self.figure.name == other.figure.name
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Kind {
+    Figure,
+    Table,
+}
+
+impl Kind {
+    /// Begins the labels of such floats.
+    pub(super) fn prefix(self) -> &'static str {
+        match self {
+            Kind::Figure => "fig",
+            Kind::Table => "tab",
+        }
+    }
+
+    pub(super) fn counter(self) -> &'static str {
+        match self {
+            Kind::Figure => "figure",
+            Kind::Table => "table",
+        }
     }
 }
 
@@ -36,12 +53,8 @@ pub(super) fn numbered_figures(name: &str, figures: Vec<Figure>) -> Vec<NamedFig
 pub(super) struct Floats {
     pub(super) figures: Vec<NamedFigure>,
     pub(super) tables: Vec<Table>,
-    /// The names of omitted tables. Their labels refer to the first table.
-    pub(super) replaced_tables: Vec<String>,
     /// The names of tables without a value. Their labels refer to the last table.
     pub(super) blank_tables: Vec<String>,
-    /// A second label for some labels, such as `tab:results-link-delay` for `tab:results`.
-    aliases: HashMap<String, String>,
 }
 
 impl Floats {
@@ -109,43 +122,19 @@ impl Floats {
         self.figures = complete;
     }
 
-    /// Appends `suffix` to each name that an earlier section has taken.
-    pub(super) fn claim_labels(&mut self, labels: &mut Labels, suffix: &str) {
+    /// Appends `-questions` to each name that is taken.
+    pub(super) fn claim_labels(&mut self, labels: &mut Labels) {
+        let suffix = "questions";
         for named in &mut self.figures {
-            named.name = labels.claim("fig", &named.name, suffix);
+            named.name = labels.claim(Kind::Figure, &named.name, suffix);
         }
         for table in &mut self.tables {
             // The title comes from the name.
             table.own_title = Some(table.title().to_owned());
-            table.name = labels.claim("tab", &table.name, suffix);
+            table.name = labels.claim(Kind::Table, &table.name, suffix);
         }
-        self.replaced_tables.retain(|name| labels.take("tab", name));
-        self.blank_tables.retain(|name| labels.take("tab", name));
-    }
-
-    /// Gives each figure and table a second label: its entry in the list, followed by `suffix`.
-    pub(super) fn add_aliases(
-        &mut self,
-        labels: &mut Labels,
-        figures: &[String],
-        tables: &[String],
-        suffix: &str,
-    ) {
-        let figures = zip(&self.figures, figures).map(|(named, stem)| ("fig", &named.name, stem));
-        let tables = zip(&self.tables, tables).map(|(table, stem)| ("tab", &table.name, stem));
-        for (kind, name, stem) in figures.chain(tables) {
-            let alias = format!("{stem}-{suffix}");
-            if labels.take(kind, &alias) {
-                self.aliases
-                    .insert(format!("{kind}:{name}"), format!("{kind}:{alias}"));
-            }
-        }
-    }
-
-    /// Returns the second label of the float that has just been written, if it has one.
-    fn alias(&self, counter: &str, label: &str) -> String {
-        let alias = self.aliases.get(label);
-        alias.map_or(String::new(), |alias| label_without_float(counter, alias))
+        self.blank_tables
+            .retain(|name| labels.take(Kind::Table, name));
     }
 
     /// Returns a sentence that refers to all floats, after a space. It is empty without floats.
@@ -168,70 +157,81 @@ impl Floats {
 
     /// Returns the paragraph with the caveats of the tables. It is empty without caveats.
     pub(super) fn caveats(&self) -> String {
-        let all = distinct(self.tables.iter().flat_map(|table| table.caveats.clone()));
-        // A table with more rows may repeat a caveat, and add a sentence to it.
-        let mut caveats = all.clone();
-        caveats.retain(|caveat| {
-            !all.iter()
-                .any(|other| other != caveat && other.starts_with(caveat.as_str()))
-        });
-        if caveats.is_empty() {
-            return String::new();
-        }
-        let text = Text::parse("*Caveats.* ").then(Text::plain(caveats.join(" ")));
-        "\n".to_owned() + &paragraph(&text)
+        let caveats = self.tables.iter().flat_map(|table| table.caveats.clone());
+        caveats_paragraph(&distinct(caveats))
     }
 
     pub(super) fn figures_latex(&self) -> String {
         let figures = self.figures.iter();
         figures
-            .map(|named| {
-                float(&named.name, &named.figure)
-                    + &self.alias("figure", &format!("fig:{}", named.name))
-            })
+            .map(|named| float(&named.name, &named.figure))
             .collect()
     }
 
     pub(super) fn tables_latex(&self) -> String {
-        let mut sources: Vec<String> = self
-            .tables
-            .iter()
-            .map(|table| {
-                table.latex_on_wide_page() + &self.alias("table", &format!("tab:{}", table.name))
-            })
-            .collect();
-        let label = |name: &String| label_without_float("table", &format!("tab:{name}"));
-        let replaced = self.replaced_tables.iter().map(label);
-        sources.insert(sources.len().min(1), replaced.collect());
-        sources.extend(self.blank_tables.iter().map(label));
-        sources.concat()
+        let tables = self.tables.iter().map(Table::latex_on_wide_page);
+        let blank = self.blank_tables.iter();
+        tables
+            .chain(blank.map(|name| label_without_float(Kind::Table, name)))
+            .collect()
     }
 
-    /// Returns the names and contents of the figures' files.
-    pub(super) fn pdfs(&self) -> impl Iterator<Item = (String, Vec<u8>)> {
+    pub(super) fn pdfs(&self) -> impl Iterator<Item = GeneratedFile> {
         let figures = self.figures.iter();
-        figures.map(|named| (format!("{}.pdf", named.name), named.figure.pdf.clone()))
+        figures.map(|named| GeneratedFile::plot(&named.name, &named.figure))
     }
+}
+
+/// Returns the paragraph with these caveats. It is empty without caveats.
+pub(super) fn caveats_paragraph(all: &[String]) -> String {
+    // A table with more rows may repeat a caveat, and add a sentence to it.
+    let mut caveats = all.to_vec();
+    caveats.retain(|caveat| {
+        !all.iter()
+            .any(|other| other != caveat && other.starts_with(caveat.as_str()))
+    });
+    if caveats.is_empty() {
+        return String::new();
+    }
+    let text = Text::parse("*Caveats.* ").then(Text::plain(caveats.join(" ")));
+    "\n".to_owned() + &paragraph(&text)
 }
 
 /// The names that the paper's floats have taken.
 #[derive(Default)]
 pub(super) struct Labels {
-    taken: HashSet<(&'static str, String)>,
+    taken: HashSet<(Kind, String)>,
 }
 
 impl Labels {
     /// A table's caption is a macro, so names that give the same macro count as equal.
-    pub(super) fn is_free(&self, kind: &'static str, name: &str) -> bool {
+    pub(super) fn is_free(&self, kind: Kind, name: &str) -> bool {
         !self.taken.contains(&(kind, macro_name(name)))
     }
 
     /// Takes a name, and returns whether it was free.
-    fn take(&mut self, kind: &'static str, name: &str) -> bool {
+    pub(super) fn take(&mut self, kind: Kind, name: &str) -> bool {
         self.taken.insert((kind, macro_name(name)))
     }
 
-    fn claim(&mut self, kind: &'static str, name: &str, suffix: &str) -> String {
+    /// Takes the name in an author's label such as `tab:results`, if a float could have it.
+    pub(super) fn take_label(&mut self, label: &str) {
+        let is_slug = |name: &str| {
+            name.bytes()
+                .all(|c| matches!(c, b'a'..=b'z' | b'0'..=b'9' | b'-'))
+        };
+        for kind in [Kind::Figure, Kind::Table] {
+            if let Some((prefix, name)) = label.split_once(':')
+                && prefix == kind.prefix()
+                && is_slug(name)
+            {
+                self.take(kind, name);
+            }
+        }
+    }
+
+    /// Takes `name`, or else the first free name with the `suffix`.
+    pub(super) fn claim(&mut self, kind: Kind, name: &str, suffix: &str) -> String {
         let suffixed = (0..).map(|nth| numbered(&format!("{name}-{suffix}"), nth));
         let mut candidates = std::iter::once(name.to_owned()).chain(suffixed);
         candidates
@@ -250,16 +250,24 @@ pub(super) fn named(noun: &str, references: &[String]) -> Option<String> {
 }
 
 /// Keeps the label of an omitted float, because an author's text may refer to it. It gets the
-/// current number of the `counter`, and not that of the section.
-fn label_without_float(counter: &str, label: &str) -> String {
+/// number of the last float of its kind, and not that of the section.
+fn label_without_float(kind: Kind, name: &str) -> String {
     format!(
-        "{{\\expandafter\\edef\\csname @currentlabel\\endcsname{{\\the{counter}}}\\label{{{label}}}}}\n"
+        "{{\\expandafter\\edef\\csname @currentlabel\\endcsname{{\\the{}}}\\label{{{}:{name}}}}}\n",
+        kind.counter(),
+        kind.prefix()
     )
 }
 
+/// Returns a figure whose label and file have the same name.
 pub(super) fn float(name: &str, figure: &Figure) -> String {
+    figure_float(name, &format!("{GENERATED}/{name}"), figure)
+}
+
+/// Returns a figure with the label `fig:NAME`. The `path` of its plot has no extension.
+pub(super) fn figure_float(name: &str, path: &str, figure: &Figure) -> String {
     if figure.is_blank() {
-        return label_without_float("figure", &format!("fig:{name}"));
+        return label_without_float(Kind::Figure, name);
     }
     // A stress run has three rows for each replica.
     let width = if figure.name.starts_with("stress-") {
@@ -269,7 +277,7 @@ pub(super) fn float(name: &str, figure: &Figure) -> String {
     };
     format!(
         "\\begin{{figure}}[htbp]\n\\centering\n\
-         \\includegraphics[width={width}\\linewidth,height=0.58\\textheight,keepaspectratio]{{{GENERATED}/{name}.pdf}}\n\
+         \\includegraphics[width={width}\\linewidth,height=0.58\\textheight,keepaspectratio]{{{path}.pdf}}\n\
          \\caption{{{}. {}}}\n\\label{{fig:{name}}}\n\\end{{figure}}\n",
         escape::escape(&figure.title),
         escape::marked_up(figure.whole_caption().spans())

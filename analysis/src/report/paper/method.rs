@@ -51,7 +51,7 @@ pub(super) fn threats(
 }
 
 /// Names the machine and the build of each directory. Returns `None` if all have the same.
-pub(super) fn machines(data: &Data) -> Option<String> {
+fn machines(data: &Data) -> Option<String> {
     let described = data.sources.iter().filter_map(|source| {
         let environment = source.environment.as_ref()?;
         let machine = match &source.testbed {

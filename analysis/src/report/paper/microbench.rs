@@ -1,11 +1,11 @@
 //! The paper's section on microbenchmarks, from criterion's directory.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::author::Manuscript;
 use super::floats::float;
+use super::generated::GeneratedFile;
 use super::latex::paragraph;
-use super::tex_file;
 use crate::AnalysisError;
 use crate::input::criterion::{self, is_criterion};
 use crate::input::locate::unreadable;
@@ -31,17 +31,17 @@ pub(super) fn split_off(paths: &[PathBuf]) -> Result<(Option<&Path>, Vec<PathBuf
 }
 
 /// Tells the author how to add a benchmark group, or the whole section if `main.tex` lacks it.
-pub(super) fn advice(main: &Path) -> String {
-    if fs::read_to_string(main).is_ok_and(|text| !text.contains("generated/parts")) {
+pub(super) fn advice(manuscript: &Manuscript<'_>) -> String {
+    if !manuscript.inputs("parts") {
         return "main.tex has no section on microbenchmarks. Add \\input{generated/parts} to it."
             .to_owned();
     }
     "\\input{generated/part-GROUP} adds the plot and the table of a group of benchmarks.".to_owned()
 }
 
-/// Returns the names and contents of the files. The section has only the overview; the author can
+/// Returns the files. The section has only the overview; the author can
 /// add any group.
-pub(super) fn files(directory: &Path) -> Result<Vec<(String, Vec<u8>)>, AnalysisError> {
+pub(super) fn files(directory: &Path) -> Result<Vec<GeneratedFile>, AnalysisError> {
     let (document, _) = compose(&criterion::read(directory, None)?, None);
     let sentences: Vec<_> = document.summary().sentences().map(Text::terminal).collect();
     let section = format!(
@@ -52,7 +52,7 @@ pub(super) fn files(directory: &Path) -> Result<Vec<(String, Vec<u8>)>, Analysis
             .map(Table::latex_on_wide_page)
             .unwrap_or_default()
     );
-    let mut files = vec![tex_file("parts", &section)];
+    let mut files = vec![GeneratedFile::tex("parts", &section)];
     for group in &document.sections {
         let is_in_group = |name: &str| name.split('_').next() == Some(&group.anchor);
         let mut figures = document.figures();
@@ -66,14 +66,14 @@ pub(super) fn files(directory: &Path) -> Result<Vec<(String, Vec<u8>)>, Analysis
             .into_iter()
             .find(|table| table.name == group.anchor)
             .map(|table| table.brief().latex_on_wide_page());
-        files.push(tex_file(
+        files.push(GeneratedFile::tex(
             &group.anchor,
             &(floats + &table.unwrap_or_default()),
         ));
         files.extend(
             figures
                 .iter()
-                .map(|figure| (format!("{}.pdf", figure.name), figure.pdf.clone())),
+                .map(|figure| GeneratedFile::plot(&figure.name, figure)),
         );
     }
     Ok(files)

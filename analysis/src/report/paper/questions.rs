@@ -218,18 +218,12 @@ fn actors_section(context: &Context<'_>, document: &Document) -> PaperSection {
     }
 }
 
-/// The text covers all that the paper presents. The table of lags is that of the first part with lags.
+/// Covers all that the paper presents.
 fn consistency_section(results: &Results<'_>, experiments: &[Experiment<'_>]) -> PaperSection {
     let context = results.presented.context.subject_only();
     let PartReport {
         summary, document, ..
     } = results.presented;
-    let mut parts: Vec<&PartReport<'_>> = experiments
-        .iter()
-        .map(|experiment| experiment.report)
-        .collect();
-    parts.push(results.questions);
-    parts.sort_by_key(|part| part.directories.first());
     let runs = &context.data.stress;
     let outage = stress::longest_outage(runs)
         .map(|time| format!("Writes were unavailable for up to {time}."));
@@ -262,10 +256,8 @@ fn consistency_section(results: &Results<'_>, experiments: &[Experiment<'_>]) ->
         .filter(|table| table.rows.len() > 1);
     let [situations, stress_table] =
         [situations, stress_table].map(|table| table.map(without_constant_names));
-    let mut lags = parts
-        .iter()
-        .filter_map(|part| table(&part.document, TableId::Consistency));
-    let lags = lags.find(|table| table.position("lag_max_entries").is_some());
+    let lags = lags_table(results, experiments);
+    let lags = lags.filter(|table| table.position("lag_max_entries").is_some());
     let is_unanswered = !conclusions::has_faults(context) && summary.consistent != Some(false);
     let verdict = paragraph(present([Some(summary.verdict.clone()), order]));
     let audit_caveat = if experiments.is_empty() {
@@ -282,6 +274,27 @@ fn consistency_section(results: &Results<'_>, experiments: &[Experiment<'_>]) ->
         details: results::situations::findings(context),
         ..PaperSection::new("consistency", answer, figures, tables)
     }
+}
+
+/// Returns the audits and the lags. Of several parts, each has one row for each of its systems.
+fn lags_table(results: &Results<'_>, experiments: &[Experiment<'_>]) -> Option<Table> {
+    let presented = results.presented;
+    let has_questions = !results.questions.directories.is_empty();
+    if experiments.len() + usize::from(has_questions) < 2 {
+        return table(&presented.document, TableId::Consistency);
+    }
+    // A directory that two experiments share counts for the first.
+    let name_of_part = |group: &Group<'_>| {
+        let source = presented.context.source(group);
+        let experiment = experiments.iter().find(|experiment| {
+            let sources = &experiment.context().data.sources;
+            sources.iter().any(|other| other.path == source.path)
+        });
+        experiment
+            .map_or(&source.name, |experiment| &experiment.name.readable)
+            .clone()
+    };
+    Some(consistency::table_by_experiment(&presented.context, name_of_part).brief())
 }
 
 /// Returns the table of the summary, with the facts that are about its rows.

@@ -57,8 +57,8 @@ fn subject(context: &Context<'_>) -> String {
 /// What an experiment varied, and what its configurations have in common.
 pub(in crate::report::paper) struct Design {
     /// For example `The experiment varies the number of replicas (1, 3 and 5).`
-    pub(in crate::report::paper) varied: Option<String>,
-    pub(in crate::report::paper) set_up: Option<String>,
+    varied: Option<String>,
+    set_up: Option<String>,
 }
 
 impl Design {

@@ -5,13 +5,17 @@
 //! |---|---|
 //! | `names.rs` | the name of an experiment's files |
 //! | `description.rs` | its heading, and what it varied |
-//! | `subsection.rs` | its text, figures and tables |
-//! | `question_floats.rs` | the figures and tables that it takes over from the questions |
+//! | `pieces.rs` | its figures and tables |
+//! | `subsection.rs` | its files, which use the LaTeX commands of `pieces.tex` |
+//! | `aliases.rs` | the short labels, which depend on the order of the experiments |
 
+pub(super) mod aliases;
 pub(super) mod description;
-mod names;
-mod question_floats;
+pub(super) mod names;
+mod pieces;
 pub(super) mod subsection;
+
+use std::path::Path;
 
 use telegraft_formats::results::Percentile;
 use telegraft_formats::settings::Setting;
@@ -19,6 +23,7 @@ use telegraft_formats::settings::Setting;
 use super::conclusions;
 use crate::AnalysisError;
 use crate::input::data::{Data, Source};
+use crate::input::experiments::Experiment;
 use crate::input::system::is_null_system;
 use crate::report::document::Document;
 use crate::report::sections::compose::compose;
@@ -26,6 +31,9 @@ use crate::report::sections::results::sweep;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary::Summary;
 use crate::report::wording::context::Context;
+
+/// Defines the LaTeX commands of the experiments' subsections.
+pub(super) const COMMANDS: &str = include_str!("pieces.tex");
 
 /// What the paper was asked to cover.
 #[derive(Clone, Copy)]
@@ -36,8 +44,12 @@ pub(super) struct Input<'a> {
 
 /// The results of some directories, as if nothing else had been read.
 pub(super) struct Part {
-    /// Indexes into the sources of the whole input, in ascending order.
+    /// Indexes into the sources of the whole input, in the order in which they were read.
     pub(super) directories: Vec<usize>,
+    /// The name that the author gave it.
+    name: Option<String>,
+    /// See [`Experiment::position`].
+    position: usize,
     all_systems: Data,
     /// What the paper shows of them.
     shown: Data,
@@ -58,8 +70,6 @@ pub(super) struct Outline {
     pub(super) questions: Part,
     /// The other experiments, in the order of the command line.
     pub(super) experiments: Vec<Part>,
-    /// The name of each experiment's files.
-    pub(super) names: Vec<String>,
     /// All parts together, if there are several.
     pub(super) union: Option<Part>,
 }
@@ -71,8 +81,8 @@ impl Outline {
         let mut answering = Vec::new();
         let mut experiments = Vec::new();
         for experiment in input.data.experiments() {
-            let part = Part::read(input, experiment.directories)?;
-            if part.answers_questions(input.data) {
+            let part = Part::of_experiment(input, experiment)?;
+            if part.name.is_none() && part.answers_questions(input.data) {
                 answering.push(part);
             } else {
                 experiments.push(part);
@@ -93,17 +103,43 @@ impl Outline {
                 _ => break questions,
             }
         };
-        experiments.sort_by_key(|part| part.directories[0]);
+        experiments.sort_by_key(|part| part.position);
         let union = if answering.len().min(1) + experiments.len() > 1 {
             Some(Part::union(input, &questions, &experiments)?)
         } else {
             None
         };
         Ok(Outline {
-            names: names::names(input, &experiments),
             questions,
             experiments,
             union,
+        })
+    }
+
+    /// Returns the number of experiments that precede the questions' results on the command line.
+    pub(super) fn earlier_experiments(&self) -> usize {
+        let experiments = &self.experiments;
+        experiments.partition_point(|part| part.position < self.questions.position)
+    }
+
+    /// Returns for each part the indexes of its directories in `data`, in the order of the command line.
+    pub(super) fn directories_in(&self, data: &Data) -> Vec<Vec<usize>> {
+        let mut parts: Vec<&Part> = self.experiments.iter().collect();
+        parts.insert(self.earlier_experiments(), &self.questions);
+        let indexes = |part: &Part| {
+            (0..data.sources.len())
+                .filter(|at| part.has(&data.sources[*at].path))
+                .collect()
+        };
+        parts.into_iter().map(indexes).collect()
+    }
+
+    /// Whether some part shows runs of this directory.
+    pub(super) fn shows(&self, directory: &Path) -> bool {
+        let mut parts = self.experiments.iter().chain([&self.questions]);
+        parts.any(|part| {
+            let Data { sources, runs, .. } = &part.shown;
+            runs.iter().any(|run| sources[run.source].path == directory)
         })
     }
 }
@@ -112,14 +148,49 @@ fn directories_of<'p>(parts: impl IntoIterator<Item = &'p Part>) -> Vec<usize> {
     let parts = parts.into_iter();
     let mut all: Vec<usize> = parts.flat_map(|part| part.directories.clone()).collect();
     all.sort_unstable();
+    all.dedup();
     all
 }
 
 impl Part {
+    /// A report takes its directories for a sweep only if the first one begins a curve. So that one is
+    /// read first, wherever the author named it.
+    fn of_experiment(input: Input<'_>, experiment: Experiment) -> Result<Part, AnalysisError> {
+        let mut part = Part::read(input, experiment.directories)?;
+        if let Some(start) = part.later_start_of_sweep() {
+            let mut directories = part.directories.clone();
+            directories[..=start].rotate_right(1);
+            let reordered = Part::read(input, directories)?;
+            if Context::new(&reordered.all_systems).is_sweep() {
+                part = reordered;
+            }
+        }
+        Ok(Part {
+            name: experiment.name,
+            position: experiment.position,
+            ..part
+        })
+    }
+
+    /// Returns the later directory in which a curve begins, unless the first one decides what the
+    /// experiment is: as a sweep, or as a built-in suite or a comparison with the ceiling.
+    fn later_start_of_sweep(&self) -> Option<usize> {
+        let data = &self.all_systems;
+        let has_known_design = data
+            .runs_in(0)
+            .any(|run| is_null_system(run.config()) || data.built_in_suite_of(run).is_some());
+        if data.sources.len() < 2 || has_known_design {
+            return None;
+        }
+        let context = Context::new(data);
+        let start = context.curves(context.swept().next()?)[0][0].directory();
+        (start > 0 && !context.is_sweep()).then_some(start)
+    }
+
     /// Shows all systems if the directories have others besides the paper's main system.
     fn read(input: Input<'_>, directories: Vec<usize>) -> Result<Part, AnalysisError> {
         let whole = input.data;
-        let all_systems = if directories.len() == whole.sources.len() {
+        let all_systems = if directories.iter().copied().eq(0..whole.sources.len()) {
             whole.clone()
         } else if directories.is_empty() {
             Data::default()
@@ -131,6 +202,8 @@ impl Part {
         let has_others =
             rows.any(|row| row.system.as_str() != whole.subject.name() && !is_null_system(row));
         let part = Part {
+            position: directories.first().copied().unwrap_or(usize::MAX),
+            name: None,
             directories,
             all_systems,
             shown: Data::default(),
@@ -161,7 +234,10 @@ impl Part {
     ) -> Result<Part, AnalysisError> {
         let directories = directories_of(experiments.iter().chain([questions]));
         let mut union = Part::read(input, directories)?;
-        if !experiments.iter().any(Part::shows_other_systems) {
+        if !experiments
+            .iter()
+            .any(|part| part.shows_other_systems(input.data))
+        {
             union = union.of_main_system(input.data);
         }
         // Two experiments may have measured the same configuration, but no table pools their trials.
@@ -170,8 +246,7 @@ impl Part {
         for run in runs {
             run.forget_trial_length();
             let path = &sources[run.source].path;
-            let has_run = |part: &Part| part.sources().iter().any(|source| source.path == *path);
-            if let Some(nth) = experiments.iter().position(has_run) {
+            if let Some(nth) = experiments.iter().position(|part| part.has(path)) {
                 for row in &mut run.rows {
                     row.config_hash += &format!("-{nth}");
                 }
@@ -184,12 +259,16 @@ impl Part {
         &self.all_systems.sources
     }
 
+    fn has(&self, directory: &Path) -> bool {
+        self.sources().iter().any(|source| source.path == directory)
+    }
+
     fn has_benchmarks(&self) -> bool {
         self.shown.runs.iter().any(|run| !run.is_stress())
     }
 
-    fn shows_other_systems(&self) -> bool {
-        self.shown.of_others().next().is_some()
+    fn shows_other_systems(&self, whole: &Data) -> bool {
+        self.shown.subject != whole.subject || self.shown.of_others().next().is_some()
     }
 
     /// Whether the sections on the paper's questions show this experiment.
@@ -197,12 +276,12 @@ impl Part {
         if !self.has_benchmarks() {
             return true;
         }
-        if self.sources().iter().any(Source::is_search) {
+        if self.all_systems.has_search() {
             return false;
         }
         let all_systems = Context::new(&self.all_systems);
         // "Before and after" has these results. As the first experiment, they also need its labels.
-        if self.directories[0] > 0 && Versions::find(&all_systems).is_some() {
+        if self.position > 0 && Versions::find(&all_systems).is_some() {
             return true;
         }
         let data = self.all_systems.of_system(&whole.subject);

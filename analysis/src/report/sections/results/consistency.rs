@@ -9,7 +9,7 @@ use crate::input::run::Run;
 use crate::input::situations::SituationOutcome;
 use crate::input::stress::StressOutcome;
 use crate::input::system::has_system_file;
-use crate::lists::{distinct, listed, text_if};
+use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::report::document::{
     Cell, Column, Role, Table, TableId, Text, are_unknown, explanations,
 };
@@ -171,7 +171,7 @@ fn caption(groups: &[&Group<'_>], rows: &[Vec<Cell>]) -> String {
     caption.trim_start().to_owned()
 }
 
-/// The samples of all included trials of a configuration.
+/// The samples of all included trials of some configurations.
 #[derive(Default)]
 struct PooledLag {
     lag_entries: Vec<u64>,
@@ -180,11 +180,11 @@ struct PooledLag {
 }
 
 impl PooledLag {
-    fn new(group: &Group<'_>) -> PooledLag {
+    fn new(groups: &[&Group<'_>]) -> PooledLag {
         let mut pooled = PooledLag::default();
-        let runs = group
-            .included_runs
+        let runs = groups
             .iter()
+            .flat_map(|group| &group.included_runs)
             .filter(|run| run.has_complete_lag());
         for sample in runs.flat_map(|run| run.lag_samples()) {
             pooled.lag_entries.push(sample.lag_entries);
@@ -204,38 +204,80 @@ fn median_and_max(mut samples: Vec<u64>) -> [Cell; 2] {
     }
 }
 
+/// Returns the cells after a row's name, over all trials of the `groups`.
+fn values(groups: &[&Group<'_>]) -> Vec<Cell> {
+    let pooled = PooledLag::new(groups);
+    let [lag_p50, lag_max] = median_and_max(pooled.lag_entries);
+    let [stale_p50, stale_max] = median_and_max(pooled.stale_entries);
+    let all: Vec<&Run> = groups.iter().flat_map(|group| group.runs.clone()).collect();
+    let included: Vec<&Run> = groups
+        .iter()
+        .flat_map(|group| group.included_runs.clone())
+        .collect();
+    let is_scraped = included.iter().any(|run| run.cluster.is_some());
+    let has_terms = !included.is_empty() && included.iter().all(|run| run.has_polled_terms());
+    let audited = all.iter().filter(|run| run.audited()).count();
+    let changes = included.iter().map(|run| run.leader_changes());
+    vec![
+        if groups
+            .iter()
+            .all(|group| Audit::from_group(group) == Audit::Skipped)
+        {
+            Audit::Skipped.cell()
+        } else {
+            Cell::Of(audited as u64, all.len() as u64)
+        },
+        Cell::count(changes.fold(0, u64::saturating_add)).only_if(is_scraped || has_terms),
+        lag_p50,
+        lag_max,
+        stale_p50,
+        stale_max,
+        Cell::number(pooled.stale_ms.into_iter().reduce(f64::max)),
+    ]
+}
+
 /// Lag and staleness of replicas by workload and system.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = sampled_groups(context);
+    let rows = groups.iter().map(|group| {
+        let name = vec![Cell::text(&group.config().workload), cells::system(group)];
+        [name, values(&[group])].concat()
+    });
+    table_with_rows(context, &groups, rows.collect())
+}
+
+/// Like [`table`], with one row for all configurations of a system in an experiment.
+pub(crate) fn table_by_experiment(
+    context: &Context<'_>,
+    experiment: impl Fn(&Group<'_>) -> String,
+) -> Table {
+    let mut groups = context.select(|group| !group.is_null_system() && !group.is_stress());
+    groups.sort_by_key(|group| group.directory());
     let mut rows = Vec::new();
-    for group in &groups {
-        let pooled = PooledLag::new(group);
-        let [lag_p50, lag_max] = median_and_max(pooled.lag_entries);
-        let [stale_p50, stale_max] = median_and_max(pooled.stale_entries);
-        let is_scraped = group.included_runs.iter().any(|run| run.cluster.is_some());
-        let has_terms = !group.included_runs.is_empty()
-            && group.included_runs.iter().all(|run| run.has_polled_terms());
-        let audited = group.runs.iter().filter(|run| run.audited()).count();
-        let changes = group.included_runs.iter().map(|run| run.leader_changes());
-        rows.push(vec![
-            Cell::text(&group.config().workload),
-            cells::system(group),
-            match Audit::from_group(group) {
-                Audit::Skipped => Audit::Skipped.cell(),
-                _ => Cell::Of(audited as u64, group.runs.len() as u64),
-            },
-            Cell::count(changes.fold(0, u64::saturating_add)).only_if(is_scraped || has_terms),
-            lag_p50,
-            lag_max,
-            stale_p50,
-            stale_max,
-            Cell::number(pooled.stale_ms.into_iter().reduce(f64::max)),
-        ]);
+    let name = |group: &Group<'_>| [experiment(group), group.config().system.to_string()];
+    for same_row in grouped_by(groups.iter().copied(), |group| name(group)) {
+        let [experiment, system] = name(same_row[0]).map(Cell::text);
+        let is_incomplete = same_row.iter().any(|group| cells::has_many_excluded(group));
+        let system = system
+            .marked_if(is_incomplete)
+            .with_doubts(cells::doubts(&same_row));
+        rows.push([vec![experiment, system], values(&same_row)].concat());
     }
+    let mut table = table_with_rows(context, &groups, rows);
+    table.columns[0] = Column::text("experiment", "experiment");
+    table.caption =
+        Text::plain("A row covers all configurations of its experiment. ").then(table.caption);
+    // Each experiment's subsection has these.
+    table.set_up.clear();
+    table.caveats.clear();
+    table
+}
+
+fn table_with_rows(context: &Context<'_>, groups: &[&Group<'_>], rows: Vec<Vec<Cell>>) -> Table {
     let mut table = context.table(
         TableId::Consistency,
-        &caption(&groups, &rows),
-        &groups,
+        &caption(groups, &rows),
+        groups,
         &COLUMNS,
     );
     table.rows = rows;

@@ -1,0 +1,234 @@
+//! What the command tells the author: where each directory is in the paper, and what to do next.
+
+use std::path::Path;
+
+use super::Results;
+use super::author::{AuthorFiles, Manuscript, Role};
+use super::experiments::names::{Name, directory_name};
+use super::experiments::subsection::Experiment;
+use super::experiments::{Outline, PartReport};
+use crate::input::arguments::Arguments;
+use crate::input::data::Data;
+use crate::lists::{distinct, listed, present, text_if};
+use crate::report::query::command::shell_word;
+use crate::report::sections::left_out::Hidden;
+use crate::report::sections::summary::{self, Summary};
+
+const MISSING_VERSIONS_SECTION: &str = "main.tex lacks the section \"Before and after\". Add \\input{generated/versions-answer} to it, and the \
+    same for versions-figure and versions-table.";
+
+const MISSING_EXPERIMENTS: &str = "main.tex lacks \\input{generated/experiments}, so the experiments follow another generated text. \
+    Add that line before the threats to validity.";
+
+/// Lists directories as the user gave them. The searches of one `find-max` count as one.
+fn paths(data: &Data, directories: &[usize]) -> String {
+    let sources = directories.iter().map(|at| &data.sources[*at]);
+    let paths = sources.map(|source| source.search_directory().unwrap_or(&source.path));
+    listed(distinct(paths).iter().map(|path| path.display()), "and")
+}
+
+/// Returns a line for each experiment, and one for the results beside them that answer the questions.
+pub(super) fn contents(
+    data: &Data,
+    questions: &PartReport<'_>,
+    experiments: &[Experiment<'_>],
+    author: &AuthorFiles,
+) -> Vec<String> {
+    let mut lines = Vec::new();
+    if !experiments.is_empty() && !questions.directories.is_empty() {
+        lines.push(format!(
+            "The paper's questions: {}",
+            paths(data, questions.directories)
+        ));
+    }
+    for Experiment { name, report, .. } in experiments {
+        let copy = text_if(
+            author.has(Role::Subsection, &name.id),
+            format!(
+                " (your {} replaces its subsection)",
+                Role::Subsection.file(&name.id)
+            ),
+        );
+        lines.push(format!(
+            "Experiment {}: {}{copy}",
+            name.id,
+            paths(data, report.directories)
+        ));
+    }
+    lines
+}
+
+/// Names the directories that keep their sections, although the user put them into an experiment.
+pub(super) fn ignored_names(
+    data: &Data,
+    arguments: &Arguments,
+    criterion: Option<&Path>,
+) -> Vec<String> {
+    let mut notes = Vec::new();
+    for (given, read) in arguments.named.iter().zip(&data.named) {
+        let mut directories = data.directories_of(read);
+        directories.retain(|at| data.has_own_sections(*at));
+        let paths = directories
+            .iter()
+            .map(|at| data.sources[*at].path.as_path());
+        let criterion = criterion.filter(|path| given.paths.iter().any(|other| other == path));
+        notes.extend(paths.chain(criterion).map(|path| {
+            format!(
+                "{} is not in the experiment {}: the exam, stress runs and criterion keep their own sections.",
+                path.display(),
+                given.name
+            )
+        }));
+    }
+    notes
+}
+
+/// Gives the verdict on all systems, if it is worse than that on the main system.
+pub(super) fn on_other_systems(results: &Results<'_>) -> Vec<String> {
+    if results.all_systems.data.of_others().next().is_none() {
+        return Vec::new();
+    }
+    let overall = Summary::new(results.all_systems);
+    let main_verdict = summary::verdict(results.whole).headline.content();
+    let is_worse = overall.consistent == Some(false) && overall.verdict != main_verdict;
+    present([is_worse.then(|| format!("The verdict on all systems: {}", overall.verdict))])
+}
+
+pub(super) fn on_labels(ambiguous: &[String]) -> Vec<String> {
+    let note = |label| {
+        format!("Two experiments have a label like {label}. Rename one of them with NAME=DIR.")
+    };
+    ambiguous.iter().map(note).collect()
+}
+
+/// Names each directory whose results the paper does not show, with the reason and the remedy.
+pub(super) fn left_out(data: &Data, outline: &Outline, questions: &PartReport<'_>) -> Vec<String> {
+    let mut notes = Vec::new();
+    for (at, source) in data.sources.iter().enumerate() {
+        if data.runs_in(at).next().is_none() || outline.shows(&source.path) {
+            continue;
+        }
+        let path = source.search_directory().unwrap_or(&source.path);
+        let subject = data.subject.name();
+        let reason = if data.has_only_other_systems(at) {
+            format!(
+                "has no runs of the main system {subject}, so the paper uses it only in comparisons and macros"
+            )
+        } else {
+            format!(
+                "repeats configurations of {subject} that an earlier directory has, so the paper leaves it out"
+            )
+        };
+        let argument = shell_word(&format!(
+            "{}={}",
+            directory_name(path).replace('=', "-"),
+            path.display()
+        ));
+        notes.push(format!(
+            "{} {reason}. To give it a subsection, write {argument}",
+            path.display()
+        ));
+    }
+    notes.extend(hidden_configurations(questions));
+    distinct(notes)
+}
+
+/// A configuration of a later directory may fit into no table of the questions.
+fn hidden_configurations(questions: &PartReport<'_>) -> Option<String> {
+    let context = &questions.context;
+    let hidden = Hidden::find(context).filter(|_| context.data.sources.len() > 1)?;
+    let shown = summary::groups(context);
+    let groups = context.select(|group| !group.is_stress() && !group.is_null_system());
+    let later = groups
+        .into_iter()
+        .filter(|group| group.directory() > 0 && !shown.contains(group));
+    let directories = distinct(later.map(|group| group.directory()));
+    let origin = text_if(
+        !directories.is_empty(),
+        format!(", from {}", paths(context.data, &directories)),
+    );
+    Some(format!(
+        "The paper may leave out {hidden}{origin}. NAME=DIR gives a directory a subsection, and the report has all configurations."
+    ))
+}
+
+/// Names the discussions that are missing, and the author's files that no experiment uses.
+pub(super) fn on_author_files(author: &AuthorFiles, names: &[Name]) -> Vec<String> {
+    let mut notes = Vec::new();
+    let written: Vec<String> = author
+        .files
+        .iter()
+        .map(|(role, id)| role.file(id))
+        .collect();
+    let generated = names
+        .iter()
+        .filter(|name| !author.has(Role::Subsection, &name.id));
+    let wanted = generated.flat_map(|name| &name.discussions);
+    let missing = listed(wanted.filter(|file| !written.contains(file)), "and");
+    if !missing.is_empty() {
+        notes.push(format!(
+            "Discuss each experiment in a file beside main.tex: {missing}."
+        ));
+    }
+    let mut unclaimed = Vec::new();
+    for (role, id) in &author.files {
+        let file = role.file(id);
+        if names
+            .iter()
+            .any(|name| name.id == *id || name.discussions.contains(&file))
+        {
+            continue;
+        }
+        let claimants: Vec<&Name> = names
+            .iter()
+            .filter(|name| name.candidates.contains(id))
+            .collect();
+        notes.extend(
+            claimants
+                .iter()
+                .map(|name| how_to_move(author, *role, id, name)),
+        );
+        if claimants.is_empty() {
+            unclaimed.push(file);
+        }
+    }
+    if !unclaimed.is_empty() {
+        notes.push(format!(
+            "No experiment inputs {}. Give all result directories of the paper. NAME=DIR gives an experiment its former name.",
+            listed(unclaimed, "or")
+        ));
+    }
+    notes
+}
+
+/// Says how the author gives an unused file to an experiment that could claim it.
+fn how_to_move(author: &AuthorFiles, role: Role, id: &str, claimant: &Name) -> String {
+    let new_id = &claimant.id;
+    let [from, to] =
+        [id, new_id].map(|id| shell_word(&author.directory.join(role.file(id)).to_string_lossy()));
+    let step = match role {
+        _ if author.has(role, new_id) => format!("move its text into {to}"),
+        Role::Subsection => format!("replace {id} by {new_id} in it, and run: mv {from} {to}"),
+        Role::Discussion => format!("run: mv {from} {to}"),
+    };
+    format!(
+        "No experiment inputs {}. If it is about {new_id}, {step}",
+        role.file(id)
+    )
+}
+
+/// The author's `main.tex` may be older than these sections.
+pub(super) fn on_main(
+    manuscript: &Manuscript<'_>,
+    has_versions: bool,
+    has_experiments: bool,
+) -> Vec<String> {
+    let mut notes = Vec::new();
+    if has_versions && !manuscript.inputs("versions-") {
+        notes.push(MISSING_VERSIONS_SECTION.to_owned());
+    }
+    if has_experiments && !manuscript.inputs("experiment") {
+        notes.push(MISSING_EXPERIMENTS.to_owned());
+    }
+    notes
+}

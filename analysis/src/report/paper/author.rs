@@ -1,0 +1,149 @@
+//! Reads what the author has written in the paper's directory. Nothing here changes a file.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::experiments::names::Name;
+use super::latex::GENERATED;
+use crate::report::output::own_files;
+
+/// What an author's file on an experiment is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    /// It takes the place of the generated subsection.
+    Subsection,
+    Discussion,
+}
+
+impl Role {
+    pub(super) fn prefix(self) -> &'static str {
+        match self {
+            Role::Subsection => "experiment-",
+            Role::Discussion => "discussion-",
+        }
+    }
+
+    pub(super) fn file(self, experiment: &str) -> String {
+        format!("{}{experiment}.tex", self.prefix())
+    }
+}
+
+/// The author's files on experiments, beside `main.tex`.
+pub(super) struct AuthorFiles {
+    pub(super) directory: PathBuf,
+    /// Each with the name of its experiment.
+    pub(super) files: Vec<(Role, String)>,
+}
+
+impl AuthorFiles {
+    pub(super) fn find(directory: &Path) -> AuthorFiles {
+        let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+        let mut names: Vec<String> = entries
+            .filter_map(|entry| entry.file_name().into_string().ok())
+            .collect();
+        names.sort();
+        let mut files = Vec::new();
+        for role in [Role::Subsection, Role::Discussion] {
+            let experiments = names
+                .iter()
+                .filter_map(|name| name.strip_prefix(role.prefix())?.strip_suffix(".tex"));
+            files.extend(experiments.map(|experiment| (role, experiment.to_owned())));
+        }
+        AuthorFiles {
+            directory: directory.to_owned(),
+            files,
+        }
+    }
+
+    pub(super) fn has(&self, role: Role, experiment: &str) -> bool {
+        self.files.contains(&(role, experiment.to_owned()))
+    }
+
+    pub(super) fn has_any(&self, experiment: &str) -> bool {
+        self.files.iter().any(|(_, name)| name == experiment)
+    }
+}
+
+/// The commands of the author's text that the generated files must respect.
+pub(super) struct Manuscript<'a> {
+    directory: &'a Path,
+    /// The arguments of `\input` and `\include`, without `.tex`.
+    inputs: Vec<String>,
+    pub(super) labels: Vec<String>,
+    /// Whether the labels of tables that Telegraft wrote are left out.
+    skips_tables: bool,
+}
+
+impl<'a> Manuscript<'a> {
+    /// Reads `main.tex`, or else the `template` for it, and the author's files on these experiments.
+    pub(super) fn read(directory: &'a Path, template: &str, names: &[Name]) -> Self {
+        let mut manuscript = Manuscript {
+            directory,
+            inputs: Vec::new(),
+            labels: Vec::new(),
+            skips_tables: false,
+        };
+        for name in names {
+            manuscript.add_file(&name.subsection());
+        }
+        // Outside a copied subsection, authors refer to a second table of one name as `tab:NAME-2`.
+        manuscript.skips_tables = true;
+        if directory.join("main.tex").exists() {
+            manuscript.add_file("main");
+        } else {
+            manuscript.add_text(template);
+        }
+        for discussion in names.iter().flat_map(|name| &name.discussions) {
+            manuscript.add_file(discussion);
+        }
+        manuscript
+    }
+
+    /// Adds a file, and the author's files that it inputs.
+    fn add_file(&mut self, name: &str) {
+        let name = name
+            .trim()
+            .trim_start_matches("./")
+            .trim_end_matches(".tex");
+        // A file may input itself.
+        if self.inputs.iter().any(|known| known == name) {
+            return;
+        }
+        self.inputs.push(name.to_owned());
+        let path = self.directory.join(format!("{name}.tex"));
+        let is_skipped = self.skips_tables && own_files::is_table(&path);
+        if Path::new(name).starts_with(GENERATED) || !path.is_file() || is_skipped {
+            return;
+        }
+        let bytes = fs::read(path).unwrap_or_default();
+        self.add_text(&String::from_utf8_lossy(&bytes));
+    }
+
+    fn add_text(&mut self, text: &str) {
+        for line in text.lines().map(without_comment) {
+            self.labels
+                .extend(arguments(line, "\\label{").map(str::to_owned));
+            for name in arguments(line, "\\input{").chain(arguments(line, "\\include{")) {
+                self.add_file(name);
+            }
+        }
+    }
+
+    /// Whether the text inputs a generated file whose name begins like this.
+    pub(super) fn inputs(&self, beginning: &str) -> bool {
+        let beginning = format!("{GENERATED}/{beginning}");
+        self.inputs.iter().any(|name| name.starts_with(&beginning))
+    }
+}
+
+fn without_comment(line: &str) -> &str {
+    let mut signs = line.match_indices('%');
+    let comment = signs.find(|(at, _)| !line[..*at].ends_with('\\'));
+    comment.map_or(line, |(at, _)| &line[..at])
+}
+
+/// Returns the arguments of a command, each up to its first macro.
+fn arguments<'t>(line: &'t str, opening: &'t str) -> impl Iterator<Item = &'t str> {
+    let rests = line.split(opening).skip(1);
+    rests.filter_map(|rest| rest.split(['}', '\\']).next())
+}

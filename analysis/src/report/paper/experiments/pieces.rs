@@ -1,0 +1,263 @@
+//! Chooses the figures and tables of an experiment. Each is a file of its own, which depends on no
+//! other experiment.
+
+use super::PartReport;
+use super::names::slug;
+use crate::groups::metric::Metric;
+use crate::lists::present;
+use crate::report::document::{Block, Figure, Table, TableId};
+use crate::report::paper::floats::{Floats, Kind, NamedFigure, numbered_figures};
+use crate::report::paper::questions::{self, PaperSection};
+use crate::report::sections::over_time;
+use crate::report::sections::results::{faults, sweep};
+use crate::report::wording::caveats;
+use crate::report::wording::cells::numbered;
+
+/// A sweep's table of results has the values of these tables, and gets their labels.
+const REPLACED_TABLES: [TableId; 4] = [
+    TableId::Summary,
+    TableId::Sweep,
+    TableId::Throughput,
+    TableId::LatencyTypical,
+];
+
+/// The table of results also has these columns of the table of replicas.
+const REPLACED_COLUMNS: [&str; 3] = ["ops_per_s", "p50_ms", "p99_ms"];
+
+pub(super) enum Float {
+    Figure(Box<Figure>),
+    Table(Box<Table>),
+}
+
+/// A figure or a table of an experiment.
+pub(super) struct Piece {
+    /// Names its file, and begins its label. No other float of its kind in the experiment has it.
+    pub(super) stem: String,
+    pub(super) float: Float,
+    /// Its short name if a new paper shows it. Without one, it is optional.
+    pub(super) lead_name: Option<String>,
+    /// Its short names in the paper's questions, such as `speed-2`.
+    pub(super) question_names: Vec<String>,
+}
+
+impl Piece {
+    fn new(stem: String, float: Float) -> Piece {
+        Piece {
+            stem,
+            float,
+            lead_name: None,
+            question_names: Vec::new(),
+        }
+    }
+
+    pub(super) fn kind(&self) -> Kind {
+        match self.float {
+            Float::Figure(_) => Kind::Figure,
+            Float::Table(_) => Kind::Table,
+        }
+    }
+
+    pub(super) fn is_optional(&self) -> bool {
+        self.lead_name.is_none()
+    }
+
+    /// For example `table-results`.
+    pub(super) fn file(&self) -> String {
+        format!("{}-{}", self.kind().counter(), self.stem)
+    }
+
+    pub(super) fn figure(&self) -> Option<&Figure> {
+        match &self.float {
+            Float::Figure(figure) => Some(figure),
+            Float::Table(_) => None,
+        }
+    }
+
+    pub(super) fn table(&self) -> Option<&Table> {
+        match &self.float {
+            Float::Figure(_) => None,
+            Float::Table(table) => Some(table),
+        }
+    }
+}
+
+/// The floats of an experiment.
+#[derive(Default)]
+pub(super) struct Pieces {
+    /// The figures, and then the tables. Within each kind, the optional ones are last.
+    pub(super) all: Vec<Piece>,
+    /// The names of the tables whose values the first table has.
+    pub(super) replaced_tables: Vec<String>,
+    /// The names of the tables without a value.
+    pub(super) blank_tables: Vec<String>,
+}
+
+impl Pieces {
+    /// Takes the lead floats of the experiment's report. Those that the paper's questions would choose
+    /// are optional.
+    pub(super) fn new(report: &PartReport<'_>) -> Pieces {
+        let mut lead = Floats::new(lead_figures(report), lead_tables(report));
+        lead.match_report(report);
+        let sections = questions::on_measurements(report, true);
+        let mut pieces = Pieces::default();
+        for named in lead.figures {
+            let name = named.name.clone();
+            pieces.figure(named).lead_name.get_or_insert(name);
+        }
+        for named in question_figures(report, &sections) {
+            let name = named.name.clone();
+            pieces.figure(named).question_names.push(name);
+        }
+        let mut optional = Floats::default();
+        pieces.blank_tables = lead.blank_tables;
+        for section in sections {
+            for table in section.floats.tables {
+                let mut known = lead.tables.iter().chain(&optional.tables);
+                if known.any(|other| other.name == table.name) {
+                    continue;
+                }
+                let name = table.name.clone();
+                match beside_results(table, report) {
+                    Some(table) => optional.add_table(table),
+                    None => pieces.replaced_tables.push(name),
+                }
+            }
+            pieces.blank_tables.extend(section.floats.blank_tables);
+        }
+        pieces.blank_tables.extend(optional.blank_tables);
+        // Earlier versions made a grid of several sweeps.
+        if report.context.is_sweep() {
+            pieces.replaced_tables.push(TableId::Sweep.into());
+        }
+        for table in lead.tables {
+            let lead_name = Some(table.name.clone());
+            pieces.all.push(Piece {
+                lead_name,
+                ..Piece::new(table.name.clone(), Float::Table(Box::new(table)))
+            });
+        }
+        for table in optional.tables {
+            let question_names = vec![table.name.clone()];
+            pieces.all.push(Piece {
+                question_names,
+                ..Piece::new(table.name.clone(), Float::Table(Box::new(table)))
+            });
+        }
+        pieces
+    }
+
+    /// Returns the piece of a plot, and adds it if it is new.
+    fn figure(&mut self, named: NamedFigure) -> &mut Piece {
+        let is_same = |piece: &Piece| {
+            piece
+                .figure()
+                .is_some_and(|own| own.name == named.figure.name)
+        };
+        if let Some(at) = self.all.iter().position(is_same) {
+            return &mut self.all[at];
+        }
+        // The report names a timeline after its run, which changes with each measurement.
+        let stem = if is_timeline(&named.figure) {
+            "timeline".to_owned()
+        } else {
+            slug(&named.figure.name)
+        };
+        let stem = (0..)
+            .map(|nth| numbered(&stem, nth))
+            .find(|stem| self.all.iter().all(|piece| piece.stem != *stem))
+            .expect("only finitely many stems are taken");
+        self.all
+            .push(Piece::new(stem, Float::Figure(Box::new(named.figure))));
+        self.all.last_mut().expect("a piece was just added")
+    }
+
+    /// Returns the pieces that a new paper shows.
+    pub(super) fn lead(&self) -> impl Iterator<Item = &Piece> {
+        self.all.iter().filter(|piece| !piece.is_optional())
+    }
+}
+
+pub(super) fn is_timeline(figure: &Figure) -> bool {
+    figure.name.starts_with("timeline-")
+}
+
+/// Returns the timelines of the configurations with faults, and the report's other lead plots.
+fn lead_figures(report: &PartReport<'_>) -> Vec<NamedFigure> {
+    let timelines = over_time::all_fault_timelines(&report.context);
+    let is_replaced = |figure: &Figure| !timelines.is_empty() && is_timeline(figure);
+    let lead = report.document.lead.iter().filter_map(|block| match block {
+        Block::Figure(figure) if !is_replaced(figure) => Some(NamedFigure {
+            name: slug(&figure.name),
+            figure: figure.clone(),
+        }),
+        _ => None,
+    });
+    let lead: Vec<NamedFigure> = lead.collect();
+    [numbered_figures("timeline", timelines), lead].concat()
+}
+
+fn lead_tables(report: &PartReport<'_>) -> Vec<Table> {
+    let context = &report.context;
+    let table = |id| report.document.table(id).map(Table::brief);
+    // The probes of a search are no sweep, and some are meant to be overloaded.
+    if let Some(capacity) = table(TableId::Capacity) {
+        return vec![capacity];
+    }
+    let mut results = table(TableId::Results).or_else(|| questions::summary_table(report));
+    if let Some(results) = &mut results {
+        let groups = sweep::groups(context);
+        results.caveats = caveats::sentences(context, &groups);
+        results.caveats.extend(caveats::delayed_ack(&groups));
+    }
+    let mut tables = present([results]);
+    let ids = [TableId::Saturation, TableId::Effects, TableId::Delivery];
+    tables.extend(ids.into_iter().filter_map(table));
+    tables.extend(questions::elections_table(&report.document));
+    tables.extend(faults::for_paper(context));
+    tables.extend(table(TableId::Maintenance));
+    tables
+}
+
+fn question_figures(report: &PartReport<'_>, sections: &[PaperSection]) -> Vec<NamedFigure> {
+    let mut figures: Vec<NamedFigure> = sections
+        .iter()
+        .flat_map(|section| section.floats.figures.clone())
+        .collect();
+    if let Some(leading) = leading_figure(report, &figures)
+        && figures
+            .iter()
+            .all(|named| named.figure.name != leading.figure.name)
+    {
+        figures.push(leading);
+    }
+    figures
+}
+
+/// Returns the plot of a sweep's leading metric. It has the next number of that metric's question.
+fn leading_figure(report: &PartReport<'_>, taken: &[NamedFigure]) -> Option<NamedFigure> {
+    let context = &report.context;
+    let plot = sweep::figure_name(context).filter(|_| context.is_sweep())?;
+    let mut figures = report.document.figures().into_iter();
+    let figure = figures.find(|figure| figure.name == plot)?.clone();
+    let question = match sweep::groups(context).first()?.leading_metric() {
+        Metric::AchievedPerS => "speed",
+        Metric::ElectionTime => "elections",
+        _ => "latency",
+    };
+    let is_free = |name: &String| taken.iter().all(|named| named.name != *name);
+    let name = (0..).map(|nth| numbered(question, nth)).find(is_free)?;
+    Some(NamedFigure { name, figure })
+}
+
+/// Returns what a question's table adds to a sweep's table of results.
+fn beside_results(table: Table, report: &PartReport<'_>) -> Option<Table> {
+    Some(match table.id().filter(|_| report.context.is_sweep()) {
+        Some(id) if REPLACED_TABLES.contains(&id) => return None,
+        // The question's version of this table has only selected rows.
+        Some(id @ TableId::Latency) => report.document.table(id).map_or(table, Table::brief),
+        Some(TableId::Replicas) => {
+            table.without_columns(|column, _| REPLACED_COLUMNS.contains(&&*column.key))
+        }
+        _ => table,
+    })
+}

@@ -1,0 +1,467 @@
+//! An author names experiments, takes subsections over, and generates the paper again.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use proptest::prelude::*;
+use proptest::sample::subsequence;
+use telegraft_analysis::report::{Arguments, Paper, write_paper_with};
+use telegraft_formats::results::RunRow;
+
+use super::experiments::{
+    Edit, assert_unique_labels, delays, labels, names, results, set_size, sizes,
+};
+use super::subject::{generated, program_variant};
+use crate::{committed, data};
+
+type Files = BTreeMap<String, String>;
+
+/// A paper's directory beside its results.
+struct Project(tempfile::TempDir);
+
+impl Project {
+    fn new() -> Project {
+        let project = Project(tempfile::tempdir().unwrap());
+        fs::create_dir(project.out()).unwrap();
+        project
+    }
+
+    fn root(&self) -> &Path {
+        self.0.path()
+    }
+
+    fn out(&self) -> PathBuf {
+        self.root().join("paper")
+    }
+
+    fn write(&self, file: &str, text: &str) {
+        fs::write(self.out().join(file), text).unwrap();
+    }
+
+    /// Runs the command with these arguments, whose directories are below the root.
+    fn generate(&self, line: &str) -> (Files, Paper) {
+        let words: Vec<PathBuf> = line.split(' ').map(|word| self.argument(word)).collect();
+        let paper = write_paper_with(&Arguments::parse(&words).unwrap(), &[], &self.out()).unwrap();
+        (generated(&self.out()), paper)
+    }
+
+    fn argument(&self, word: &str) -> PathBuf {
+        let Some((name, list)) = word.split_once('=') else {
+            return self.root().join(word);
+        };
+        let paths = list
+            .split(',')
+            .map(|name| self.root().join(name).display().to_string());
+        format!("{name}={}", paths.collect::<Vec<_>>().join(",")).into()
+    }
+
+    /// Returns the directories of each experiment, as the command prints them.
+    fn division(&self, line: &str) -> BTreeSet<String> {
+        let root = format!("{}/", self.root().display());
+        let sorted = |line: &String| {
+            let (_, list) = line.split_once(": ").unwrap();
+            let list = list.replace(&root, "").replace(" and ", ", ");
+            let directories: BTreeSet<&str> = list.split(", ").collect();
+            directories.into_iter().collect::<Vec<_>>().join(" ")
+        };
+        self.generate(line).1.contents.iter().map(sorted).collect()
+    }
+}
+
+fn set_clients(row: &mut RunRow, clients: usize) {
+    row.clients = clients;
+    row.connections = clients;
+    row.ok = 31 * clients as u64;
+}
+
+/// Its second configuration is the second of [`sizes`], with another throughput.
+fn clients(root: &Path, name: &str) -> PathBuf {
+    results(
+        root,
+        name,
+        &[|row| set_clients(row, 8), |row| set_clients(row, 64)],
+    )
+}
+
+fn crash(root: &Path, name: &str, workload: &'static str) -> PathBuf {
+    let path = results(root, name, &[|row| row.failover_ms = Some(150.0)]);
+    telegraft_test_support::set_cells(&path.join("runs.csv"), "workload", workload, |row, _| {
+        row > 1
+    });
+    path
+}
+
+/// Returns the files and the macros of one experiment.
+fn own_part(files: &Files, name: &str, prefix: &str) -> (Files, Vec<String>) {
+    let mut own = files.clone();
+    own.retain(|file, _| {
+        file.starts_with(&format!("{name}/")) || *file == format!("experiment-{name}.tex")
+    });
+    let beginning = format!("\\newcommand{{\\Experiment{prefix}");
+    let macros = files["values.tex"]
+        .lines()
+        .filter(|line| line.starts_with(&beginning));
+    (own, macros.map(str::to_owned).collect())
+}
+
+fn macro_value<'f>(files: &'f Files, name: &str) -> &'f str {
+    let (_, rest) = files["values.tex"]
+        .split_once(&format!("{{\\{name}}}{{\\num{{"))
+        .unwrap();
+    rest.split_once('}').unwrap().0
+}
+
+#[test]
+fn an_experiments_files_depend_on_no_other_experiment() {
+    let project = Project::new();
+    let root = project.root();
+    sizes(root, "sizes");
+    delays(root, "link-delay");
+    clients(root, "clients");
+    crash(root, "1", "one");
+    crash(root, "2", "two");
+    results(root, "base", &[|_| {}]);
+    // Each argument with its name and the prefix of its macros.
+    let experiments = vec![
+        ("sizes", "sizes", "Sizes"),
+        ("link-delay", "link-delay", "LinkDelay"),
+        ("clients", "clients", "Clients"),
+        ("1", "1", "One"),
+        ("2", "2", "Two"),
+        ("single=base", "single", "Single"),
+        ("again=base", "again", "Again"),
+    ];
+    let mut alone = BTreeMap::new();
+    for &(argument, name, prefix) in &experiments {
+        let (own, macros) = own_part(&project.generate(argument).0, name, prefix);
+        assert!(
+            own.len() > 4 && !macros.is_empty(),
+            "{name}: {:?}",
+            own.keys()
+        );
+        assert!(own.values().all(|text| !text.contains("\\ref{")), "{name}");
+        alone.insert(name, (own, macros));
+    }
+    let config = ProptestConfig {
+        cases: 10,
+        max_shrink_iters: 20,
+        failure_persistence: None,
+        rng_seed: proptest::test_runner::RngSeed::Fixed(193),
+        ..ProptestConfig::default()
+    };
+    proptest!(config, |(chosen in subsequence(experiments.clone(), 2..=5).prop_shuffle())| {
+        let line: Vec<&str> = chosen.iter().map(|(argument, ..)| *argument).collect();
+        let (files, _) = project.generate(&line.join(" "));
+        let order: Vec<&str> = chosen.iter().map(|(_, name, _)| *name).collect();
+        prop_assert_eq!(names(&files), order);
+        for (_, name, prefix) in chosen {
+            prop_assert!(own_part(&files, name, prefix) == alone[name], "{}", name);
+        }
+        assert_unique_labels(&files);
+    });
+}
+
+#[test]
+fn the_generated_subsection_stays_the_same_after_another_measurement() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    let (before, _) = project.generate("sizes");
+    fs::remove_dir_all(project.root().join("sizes")).unwrap();
+    results(
+        project.root(),
+        "sizes",
+        &[|row| set_size(row, 1), |row| row.ok = 93],
+    );
+    let (after, _) = project.generate("sizes");
+    assert_eq!(
+        before["experiment-sizes.tex"],
+        after["experiment-sizes.tex"]
+    );
+    assert_ne!(before["sizes/finding.tex"], after["sizes/finding.tex"]);
+
+    // The pieces of the former experiment of this name must not stay.
+    delays(project.root(), "delays");
+    let (renamed, _) = project.generate("sizes=delays");
+    assert!(after.contains_key("sizes/figure-throughput-replicas.tex"));
+    assert!(
+        renamed
+            .keys()
+            .all(|file| !file.starts_with("sizes/") || !file.contains("replicas"))
+    );
+    project.generate("delays");
+    assert!(!project.out().join("generated/sizes").exists());
+}
+
+#[test]
+fn a_baseline_run_joins_none_of_three_sweeps_in_any_order() {
+    let project = Project::new();
+    sizes(project.root(), "a");
+    delays(project.root(), "b");
+    clients(project.root(), "c");
+    results(project.root(), "d", &[|_| {}]);
+    let mut orders = vec![Vec::new()];
+    for name in ["a", "b", "c", "d"] {
+        let inserted =
+            |order: &Vec<&'static str>, at| [&order[..at], &[name], &order[at..]].concat();
+        orders = orders
+            .iter()
+            .flat_map(|order| (0..=order.len()).map(move |at| inserted(order, at)))
+            .collect();
+    }
+    assert_eq!(orders.len(), 24);
+    for order in orders {
+        let division = project.division(&order.join(" "));
+        assert!(
+            division.iter().eq(["a", "b", "c", "d"]),
+            "{order:?}: {division:?}"
+        );
+    }
+    assert!(project.division("d a").iter().eq(["a d"]));
+}
+
+#[test]
+fn a_grid_of_single_runs_is_one_sweep_in_any_order() {
+    let project = Project::new();
+    let points: [(&str, Edit); 4] = [
+        ("a", |row| set_size(row, 1)),
+        ("b", |row| set_size(row, 3)),
+        ("c", |row| {
+            set_clients(row, 8);
+            row.replicas = 1;
+        }),
+        ("d", |row| set_clients(row, 8)),
+    ];
+    for (name, edit) in points {
+        results(project.root(), name, &[edit]);
+    }
+    for line in ["a d b c", "d a c b", "b c a d"] {
+        assert!(project.division(line).iter().eq(["a b c d"]), "{line}");
+        let (files, _) = project.generate(line);
+        assert!(
+            files.contains_key("a/table-effects.tex"),
+            "{line}: {:?}",
+            files.keys()
+        );
+    }
+}
+
+#[test]
+fn named_experiments_add_up_and_may_share_a_directory() {
+    let project = Project::new();
+    results(project.root(), "base", &[|_| {}]);
+    results(project.root(), "five", &[|row| set_size(row, 5)]);
+    results(project.root(), "few", &[|row| set_clients(row, 8)]);
+    let line = "Run_1=base load=base,few run-one=five";
+    assert!(project.division(line).iter().eq(["base few", "base five"]));
+    let (files, paper) = project.generate(line);
+    assert_eq!(names(&files), ["run-1", "load"]);
+    assert!(
+        files["abstract.tex"].contains("9 audited runs"),
+        "{}",
+        files["abstract.tex"]
+    );
+    assert!(!paper.left_out.concat().contains("twice"));
+}
+
+#[test]
+fn the_table_of_audits_counts_each_run_of_each_experiment_once() {
+    let paths = ["delivery", "growth"].map(committed);
+    let [first, second] = paths.each_ref().map(|path| path.display());
+    let (files, _) = Project::new().generate(&format!("one={first} two={second} again={first}"));
+    let table = &files["consistency-table.tex"];
+    for (name, path) in ["one", "two"].into_iter().zip(&paths) {
+        let mut reader = csv::Reader::from_path(path.join("runs.csv")).unwrap();
+        let rows = reader.deserialize::<BTreeMap<String, String>>().flatten();
+        let runs: BTreeSet<String> = rows.map(|row| row["run_id"].clone()).collect();
+        let row = table.lines().find(|line| line.starts_with(name));
+        assert!(
+            row.is_some_and(|row| row.contains(&format!("/{} &", runs.len()))),
+            "{table}"
+        );
+    }
+    assert!(!table.contains("\nagain &"), "{table}");
+}
+
+#[test]
+fn an_argument_is_a_path_if_it_exists_and_else_needs_its_directories() {
+    let project = Project::new();
+    let path = sizes(project.root(), "rtt=1,2");
+    assert_eq!(
+        Arguments::parse(std::slice::from_ref(&path)).unwrap().paths,
+        [path.clone()]
+    );
+    let named = PathBuf::from(format!("mine={}", path.display()));
+    assert_eq!(Arguments::parse(&[named]).unwrap().paths, [path]);
+    for (word, fault) in [
+        ("rtt=20", "20 does not exist"),
+        ("=.", "NAME is empty"),
+        ("n=.,", "empty DIR"),
+    ] {
+        let error = Arguments::parse(&[word.into()]).unwrap_err().to_string();
+        assert!(error.contains(word) && error.contains(fault), "{error}");
+    }
+}
+
+#[test]
+fn telegraft_beside_a_program_is_left_out_with_a_remedy_or_named_as_the_system() {
+    let project = Project::new();
+    let edits: [Edit; 2] = [
+        |row| program_variant("mine", 1, 465, 1.0)(row),
+        |row| program_variant("mine", 3, 93, 1.0)(row),
+    ];
+    results(project.root(), "own", &edits);
+    let path = delays(project.root(), "delays");
+    let remedy = format!("delays={}", path.display());
+    assert!(
+        project
+            .generate("own delays")
+            .1
+            .left_out
+            .concat()
+            .contains(&remedy)
+    );
+    let (files, paper) = project.generate("own delays=delays");
+    assert!(!paper.left_out.concat().contains(&remedy));
+    assert!(files["experiment-delays.tex"].contains("RTT, for Telegraft}"));
+    for file in ["delays/finding.tex", "abstract.tex", "conclusions.tex"] {
+        assert!(files[file].contains("For Telegraft: "), "{}", files[file]);
+    }
+}
+
+#[test]
+fn an_experiment_keeps_the_name_of_the_authors_file_and_inputs_all_discussions() {
+    let project = Project::new();
+    sizes(project.root(), "monday");
+    results(project.root(), "tuesday", &[|row| set_size(row, 5)]);
+    project.write("discussion-tuesday.tex", "");
+    assert_eq!(names(&project.generate("monday tuesday").0), ["tuesday"]);
+    project.write("discussion-monday.tex", "");
+    for (line, name) in [
+        ("tuesday monday", "monday"),
+        ("week=monday,tuesday", "week"),
+    ] {
+        let subsection = &project.generate(line).0[&format!("experiment-{name}.tex")];
+        assert!(
+            subsection.contains("{discussion-monday.tex}")
+                && subsection.contains("{discussion-tuesday.tex}")
+        );
+    }
+}
+
+#[test]
+fn a_file_that_two_experiments_could_claim_goes_to_neither() {
+    let project = Project::new();
+    sizes(project.root(), "a/run");
+    delays(project.root(), "b/run");
+    project.write("discussion-run.tex", "");
+    let (files, paper) = project.generate("a/run b/run");
+    assert!(
+        files
+            .values()
+            .all(|text| !text.contains("discussion-run.tex"))
+    );
+    for name in names(&files) {
+        let out = project.out().display().to_string();
+        let command = format!("mv {out}/discussion-run.tex {out}/discussion-{name}.tex");
+        assert!(
+            paper.left_out.iter().any(|note| note.ends_with(&command)),
+            "{:?}",
+            paper.left_out
+        );
+    }
+}
+
+#[test]
+fn a_short_label_yields_to_the_authors_copy() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    delays(project.root(), "delays");
+    project.write(
+        "experiment-delays.tex",
+        "% \\label{tab:effects}\n\\input{mine}",
+    );
+    project.write(
+        "mine.tex",
+        "\\label{tab:results\\ifnum1>1 -2\\fi}\\input{mine}",
+    );
+    let (files, paper) = project.generate("sizes delays");
+    let labels = labels(&files);
+    assert!(labels.contains(&"tab:effects") && !labels.contains(&"tab:results"));
+    assert!(paper.contents[1].contains("your experiment-delays.tex replaces"));
+}
+
+#[test]
+fn a_macro_without_a_name_has_the_trials_of_the_first_experiment() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    delays(project.root(), "delays");
+    // 930 and 1,860 sends, and the reads of the fixture.
+    for (line, first) in [("sizes delays", "2750"), ("delays sizes", "5500")] {
+        let (files, _) = project.generate(line);
+        let suffix = "ThreeReplicasWriteHeavyThroughput";
+        assert_eq!(macro_value(&files, suffix), first);
+        assert_eq!(
+            macro_value(&files, &format!("ExperimentSizes{suffix}")),
+            "2750"
+        );
+        assert_eq!(
+            macro_value(&files, &format!("ExperimentDelays{suffix}")),
+            "5500"
+        );
+    }
+}
+
+#[test]
+fn a_main_tex_with_its_own_threats_still_gets_the_experiments() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    let carriers = || {
+        let mut files = project.generate("sizes").0;
+        files.retain(|_, text| text.contains("\\input{generated/experiment-sizes}"));
+        files.into_keys().collect::<Vec<_>>()
+    };
+    assert_eq!(carriers(), ["experiments.tex", "threats.tex"]);
+    project.write(
+        "main.tex",
+        "\\input{generated/speed-table}\n% \\input{generated/threats}",
+    );
+    assert_eq!(
+        carriers(),
+        [
+            "conclusions.tex",
+            "experiments.tex",
+            "speed-table.tex",
+            "threats.tex"
+        ]
+    );
+}
+
+#[test]
+fn a_search_is_found_two_levels_below_a_directory() {
+    let project = Project::new();
+    sizes(project.root(), "all/sizes");
+    let search = project.root().join("all/highest/replicas-3");
+    for (path, bytes) in crate::files(&data("search")) {
+        let copy = search.join(path.strip_prefix(data("search")).unwrap());
+        fs::create_dir_all(copy.parent().unwrap()).unwrap();
+        fs::write(copy, bytes).unwrap();
+    }
+    assert_eq!(names(&project.generate("all").0), ["highest", "sizes"]);
+}
+
+#[test]
+fn the_abstract_keeps_the_one_machine_of_two_versions() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    let path = delays(project.root(), "delays").join("environment.json");
+    let mut environment: serde_json::Value =
+        serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    environment["version"] = "9.9.9".into();
+    fs::write(path, environment.to_string()).unwrap();
+    let text = &project.generate("sizes delays").0["abstract.tex"];
+    assert!(
+        text.contains("loopback") && text.contains("and 9.9.9)") && !text.contains("machines"),
+        "{text}"
+    );
+}
