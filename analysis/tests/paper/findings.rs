@@ -6,9 +6,9 @@ use telegraft_analysis::report;
 use telegraft_formats::results::{LatencyUs, ResultDir, RunRow, latency_histogram};
 
 use super::experiments::{Edit, plain, results};
-use super::subject::paper;
+use super::subject::{paper, program_variant};
 use crate::committed;
-use crate::fixtures::{Variant, sweep_with};
+use crate::fixtures::{Variant, steady_sweep, sweep_with};
 
 /// The 97.5th percentile of Student's t distribution with 2 degrees of freedom.
 const T_OF_THREE_TRIALS: f64 = 4.303;
@@ -306,5 +306,48 @@ fn the_suite_of_growth_states_each_join_time_and_marks_a_lower_bound() {
     for text in &texts(&path)[..3] {
         assert_close(&numbers_after(text, "he join time is"), &joins_s, 0.005);
         assert!(text.contains("with log-2m and over "), "{text}");
+    }
+}
+
+#[test]
+fn the_short_forms_keep_the_system_a_missing_fsync_and_an_emulated_delay() {
+    fn set_program(row: &mut RunRow, clients: usize, sends: u64) {
+        program_variant("mine", 3, sends, 5.0)(row);
+        set_clients(row, clients, [sends; 3], [5_000.0; 3]);
+        row.flushes_per_write = Some(0.0);
+        row.rtt_us = Some(2_000);
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let edits: [Edit; 2] = [
+        |row| set_program(row, 1, 900),
+        |row| set_program(row, 8, 1_800),
+    ];
+    for text in &texts(&results(dir.path(), "clients", &edits))[1..3] {
+        let (_, rest) = text.split_once("to 8 clients (").expect(text);
+        let (qualifiers, _) = rest.split_once(") raises").expect(text);
+        assert_eq!(qualifiers, "mine; 2 ms RTT; no fsync before the response");
+        assert!(!text.contains("Set-up"), "{text}");
+    }
+}
+
+#[test]
+fn the_reason_of_a_value_that_is_not_quoted_stays_out_of_the_finding() {
+    for (disturbed_replicas, is_quoted) in [(5, false), (9, true)] {
+        let dir = tempfile::tempdir().unwrap();
+        let variants: Vec<Variant> = (3..=9)
+            .map(|replicas| -> Variant {
+                Box::new(move |row| {
+                    row.suite = "mine".to_owned();
+                    row.replicas = replicas;
+                    row.failover_ms = Some(20.0 * replicas as f64);
+                    row.machine_stolen = (replicas == disturbed_replicas).then_some(0.4);
+                })
+            })
+            .collect();
+        steady_sweep(dir.path(), 3, &variants);
+        let text = plain(&paper(&[dir.path().to_owned()])["abstract.tex"]);
+        let found = numbers_after(&text, "the write outage is");
+        assert_close(&found, &[60.0, 3.0, 180.0, 9.0], 0.005);
+        assert_eq!(text.contains("CPU steal"), is_quoted, "{text}");
     }
 }
