@@ -247,6 +247,24 @@ fn a_grid_of_single_runs_is_one_sweep_in_any_order() {
 }
 
 #[test]
+fn a_single_run_before_a_sweep_does_not_take_its_subsection() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    results(project.root(), "single", &[|row| set_size(row, 5)]);
+    for line in ["single sizes", "sizes single"] {
+        let (files, _) = project.generate(line);
+        let [name] = names(&files)[..] else {
+            panic!("{line}: {}", files["experiments.tex"]);
+        };
+        let finding = &files[&format!("{name}/finding.tex")];
+        assert!(
+            finding.contains("from 1 replica to 5 replicas"),
+            "{finding}"
+        );
+    }
+}
+
+#[test]
 fn named_experiments_add_up_and_may_share_a_directory() {
     let project = Project::new();
     results(project.root(), "base", &[|_| {}]);

@@ -156,25 +156,35 @@ impl Part {
     /// A report takes its directories for a sweep only if the first one begins a curve. So that one is
     /// read first, wherever the author named it.
     fn of_experiment(input: Input<'_>, experiment: Experiment) -> Result<Part, AnalysisError> {
-        let mut part = Part::read(input, experiment.directories)?;
-        if let Some(start) = part.later_start_of_sweep() {
-            let mut directories = part.directories.clone();
-            directories[..=start].rotate_right(1);
-            let reordered = Part::read(input, directories)?;
-            if Context::new(&reordered.all_systems).is_sweep() {
-                part = reordered;
-            }
+        let Experiment {
+            name,
+            directories,
+            position,
+        } = experiment;
+        let part = Part {
+            name,
+            position,
+            ..Part::read(input, directories)?
+        };
+        let Some(start) = part.later_start_of_sweep(input.data) else {
+            return Ok(part);
+        };
+        let mut directories = part.directories.clone();
+        directories[..=start].rotate_right(1);
+        let reordered = Part::read(input, directories)?;
+        if !Context::new(&reordered.all_systems).is_sweep() {
+            return Ok(part);
         }
         Ok(Part {
-            name: experiment.name,
-            position: experiment.position,
-            ..part
+            name: part.name,
+            position,
+            ..reordered
         })
     }
 
     /// Returns the later directory in which a curve begins, unless the first one decides what the
     /// experiment is: as a sweep, or as a built-in suite or a comparison with the ceiling.
-    fn later_start_of_sweep(&self) -> Option<usize> {
+    fn later_start_of_sweep(&self, whole: &Data) -> Option<usize> {
         let data = &self.all_systems;
         let has_known_design = data
             .runs_in(0)
@@ -184,7 +194,13 @@ impl Part {
         }
         let context = Context::new(data);
         let start = context.curves(context.swept().next()?)[0][0].directory();
-        (start > 0 && !context.is_sweep()).then_some(start)
+        if start == 0 || context.is_sweep() {
+            return None;
+        }
+        // Such a subsection has labels that authors use, and that a sweep lacks.
+        let is_released =
+            self.name.is_none() && context.swept().count() == 1 && !self.answers_questions(whole);
+        (!is_released).then_some(start)
     }
 
     /// Shows all systems if the directories have others besides the paper's main system.
