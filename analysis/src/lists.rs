@@ -117,6 +117,14 @@ pub(crate) fn join_non_empty(parts: impl IntoIterator<Item = String>, separator:
     filled.join(separator)
 }
 
+/// For example `3 of 20 runs`, or `the only run`.
+pub(crate) fn some_of(some: usize, all: usize, noun: &str) -> String {
+    match (some, all) {
+        (1, 1) => format!("the only {noun}"),
+        _ => format!("{some} of {all} {noun}s"),
+    }
+}
+
 /// Starts a sentence with a capital letter.
 pub(crate) fn capitalized(text: &str) -> String {
     let mut chars = text.chars();

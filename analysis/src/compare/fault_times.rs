@@ -7,11 +7,9 @@
 use telegraft_formats::results::{EventKind, PositionRow};
 
 use super::trial::{Limits, Reading, Statistic, TrialValue};
-use crate::groups::group::Group;
 use crate::groups::pairing::SharedTrials;
 use crate::input::faults::maintenance::OLD_JOIN_PAUSES_MS;
 use crate::input::run::Run;
-use crate::report::wording::fault_times::{old_join_pauses, rare_writes};
 use crate::stats::{Estimate, LogMean, Sample, Verdict};
 
 /// The name that the times after faults have in the column of operations.
@@ -58,13 +56,6 @@ fn join_resolution_ms(run: &Run) -> u64 {
         stated.unwrap_or(OLD_JOIN_PAUSES_MS)
     });
     resolutions.max().unwrap_or(0)
-}
-
-/// Returns what a report notes beside the times of these runs.
-pub(super) fn caveats(runs: &[&Run]) -> Vec<String> {
-    let group = Group::new(runs.to_vec());
-    let notes = [rare_writes(&[&group]), old_join_pauses(&[&group])];
-    notes.into_iter().filter_map(|note| note?.phrase).collect()
 }
 
 /// The second side's mean time minus the first's, with Student's interval.

@@ -9,11 +9,11 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::SystemFile;
 use telegraft_formats::workload::AS_NEEDED;
 
+use super::distortions;
 use super::trial::{self, Trial};
-use super::{distortions, fault_times};
 use crate::groups::differences::changed;
 use crate::groups::distortion::Distortion;
-use crate::groups::group::{groups, runs_in_planned_order};
+use crate::groups::group::{Group, groups, runs_in_planned_order};
 use crate::groups::settings::{Aspect, CLOSED, Settings, settings};
 use crate::groups::stalls::Waits;
 use crate::input::data::Data;
@@ -24,9 +24,9 @@ use crate::input::system::{
 };
 use crate::lists::{distinct, grouped_by, text_if};
 use crate::number::{Number, all_digits, spread};
-use crate::report::document::Doubt;
 use crate::report::document::text::shortened;
-use crate::report::wording::steal::{self, Steal};
+use crate::report::document::{Doubt, RowFacts};
+use crate::report::wording::notes;
 
 /// A configuration and its trials. A configuration without a valid trial is kept too, so that the
 /// comparison can name it.
@@ -49,10 +49,8 @@ pub(super) struct Configuration {
     definition: Definition,
     /// See [`distortions::of_valid_runs`].
     distortions: Vec<Distortion>,
-    /// The CPU steal of each valid trial.
-    steal_by_trial: Vec<f64>,
-    /// See [`fault_times::caveats`].
-    fault_caveats: Vec<String>,
+    /// The facts of the valid trials, without a name.
+    facts: RowFacts,
 }
 
 /// Two configurations, or two halves of one.
@@ -75,15 +73,10 @@ pub(super) struct Pair {
     pub(super) delay_warning: Option<String>,
     /// Why a report would mark the configuration of each side.
     pub(super) doubts: [Vec<Doubt>; 2],
-    /// Whether the replicas of a side ran under a CPU limit.
-    pub(super) has_cpu_limit: bool,
-    /// The CPU steal of each side.
-    pub(super) steal: [Steal; 2],
+    pub(super) facts: [RowFacts; 2],
     /// Whether both sides have the same schedule of faults. Only then are the times after the
     /// faults compared.
     pub(super) has_same_faults: bool,
-    /// What a report notes beside each side's times after faults.
-    pub(super) fault_caveats: [Vec<String>; 2],
 }
 
 /// What the sides of a pair measured.
@@ -211,8 +204,7 @@ impl Configuration {
             system_file: None,
             definition: Definition::default(),
             distortions: Vec::new(),
-            steal_by_trial: Vec::new(),
-            fault_caveats: Vec::new(),
+            facts: RowFacts::default(),
         }
     }
 
@@ -235,10 +227,6 @@ impl Configuration {
     fn is_null_system(&self) -> bool {
         let row = self.row.as_ref();
         row.is_some_and(|row| is_null_system(row))
-    }
-
-    fn has_cpu_limit(&self) -> bool {
-        self.row.as_ref().is_some_and(|row| row.cpus().is_some())
     }
 
     fn faults(&self) -> Option<SettingValue> {
@@ -288,13 +276,11 @@ impl Configuration {
             directories_differ: true,
             delay_warning: self.delay_warning(other),
             doubts: [self, other].map(Configuration::doubts),
-            has_cpu_limit: self.has_cpu_limit() || other.has_cpu_limit(),
-            steal: [self, other].map(|side| Steal {
+            facts: [self, other].map(|side| RowFacts {
                 name: side.name(),
-                by_trial: side.steal_by_trial.clone(),
+                ..side.facts.clone()
             }),
             has_same_faults: self.faults() == other.faults(),
-            fault_caveats: [self, other].map(|side| side.fault_caveats.clone()),
         }
     }
 
@@ -518,6 +504,12 @@ pub(super) fn configurations_by_machine_and_build(
     group_into_configurations(data, |run| run.machine_and_build, parts)
 }
 
+fn facts_of_valid_runs(runs: Vec<&Run>) -> RowFacts {
+    let mut group = Group::new(runs);
+    group.keep_only_valid_runs();
+    notes::facts(&group, String::new())
+}
+
 /// Groups runs with the same hash, workload, system, replicas, machine and build into
 /// configurations.
 ///
@@ -548,8 +540,7 @@ fn group_into_configurations(
         system_file: system_file(data, runs[0]),
         definition: Definition::new(data, runs[0]),
         distortions: distortions::of_valid_runs(&runs, &report_groups),
-        steal_by_trial: steal::by_trial(runs.iter().copied().filter(|run| run.valid())),
-        fault_caveats: fault_times::caveats(&runs),
+        facts: facts_of_valid_runs(runs),
     };
     let mut configurations: Vec<Configuration> = groups.into_iter().map(configuration).collect();
     let rows: Vec<RunLine> = configurations

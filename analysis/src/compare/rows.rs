@@ -549,10 +549,8 @@ mod tests {
         let pair = Pair {
             delay_warning: None,
             doubts: Default::default(),
-            has_cpu_limit: false,
-            steal: Default::default(),
+            facts: Default::default(),
             has_same_faults: true,
-            fault_caveats: Default::default(),
             workload: "chat".to_owned(),
             system: "telegraft ×3".to_owned(),
             names: None,

@@ -63,7 +63,7 @@ pub(crate) struct Outage {
 }
 
 /// An outage that began only with a write long after its fault.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct LateOutage {
     /// The time from the fault until that write.
     pub(crate) delay_ms: f64,

@@ -73,6 +73,8 @@ pub(crate) struct Run {
     pub(crate) faults: Vec<RunFault>,
     /// The times between the starts and ends of these faults.
     pub(crate) phases: Vec<Phase>,
+    /// Whether the workload has users who subscribe to their messages.
+    pub(crate) has_listeners: bool,
     /// The replicas' log positions in the order of time. Only runs with faults have them.
     pub(crate) positions: Vec<PositionRow>,
     /// The elections after the load.

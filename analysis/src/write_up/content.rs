@@ -148,6 +148,8 @@ fn value(document: &Document, key: &str) -> Result<Content, Problem> {
     if !reasons.is_empty() {
         concerns.push(Concern::Marked(reasons));
     }
+    let notes = table.notes_on_cell(row_index, column_index);
+    concerns.extend(notes.iter().map(|note| Concern::Note(note.sentence())));
     Ok(Content {
         markdown: match cells[column_index].without_doubts() {
             Cell::Interval(low, high) => format!("\\[{low}, {high}\\]"),

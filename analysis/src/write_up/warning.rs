@@ -21,6 +21,8 @@ pub struct Warning {
 pub(super) enum Concern {
     /// The report marks the value, for these reasons.
     Marked(Vec<String>),
+    /// A note that a table has on the value.
+    Note(String),
     /// The key fits several rows. Each has its own key here, and the first row is used.
     Ambiguous(Vec<String>),
     /// The report's file has another plot, so the write-up links to its own `copy`.
@@ -38,6 +40,7 @@ impl fmt::Display for Warning {
                 "{MARK} The report marks `{key}`: {}. Say so in your text, or measure again.",
                 reasons.join("; ")
             ),
+            Concern::Note(sentences) => write!(f, "note on `{key}`: {sentences}"),
             Concern::Ambiguous(keys) if keys.iter().all(|other| *other == keys[0]) => write!(
                 f,
                 "{MARK} `{key}` fits {} rows, and takes the first. No key tells them apart.",

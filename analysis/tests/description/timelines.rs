@@ -99,7 +99,7 @@ fn a_flat_plot_keeps_its_mark_and_labels_a_planned_fault_before_the_reactions() 
         |line, _| line > 1,
     );
     let drawn = texts(&query(dir.path()), &over_time(Some("8.5x4cm")));
-    for text in ["pause 2", "† may be distorted"] {
+    for text in ["pause 2", "† may be distorted by CPU steal"] {
         assert!(drawn.iter().any(|found| found == text), "{drawn:?}");
     }
 }

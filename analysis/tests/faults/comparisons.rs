@@ -278,7 +278,10 @@ fn join_times_are_compared_with_the_resolution_that_their_events_state() {
     // An earlier version states none, and paused for up to 400 ms.
     let comparison = compared(&quick, &join("2.8,vote,4,"));
     assert_eq!(row(&comparison, "join_time_s")["verdict"], "within-noise");
-    assert_has(&comparison.terminal(), "400 ms of the benchmark's pauses");
+    assert_has(
+        &comparison.terminal(),
+        "400 ms of the benchmark's own pauses",
+    );
 }
 
 #[test]

@@ -123,7 +123,7 @@ fn the_notes_on_the_load_never_cost_a_plot_its_subtitle() {
     let selection = filtered(&committed("peers"), "workload=failover,steady-sends");
     let messages = selection.plot(&layout).unwrap().messages.concat();
     assert!(
-        messages.contains("no room for the notes on the load"),
+        messages.contains("no room for the notes on the set-up"),
         "{messages}"
     );
     assert!(!messages.contains("no room for the subtitle"), "{messages}");

@@ -6,6 +6,7 @@ mod comparisons;
 mod directories;
 mod documents;
 mod load;
+mod notes;
 mod searches;
 mod steal;
 mod user_tables;

@@ -57,7 +57,7 @@ fn the_note_needs_two_percent_in_most_trials_and_gives_the_amount() {
         for suite in ["default", "mine"] {
             let summary = printed_summary(&with_steal(suite, Flaw::None, by_trial));
             let expected = amount.map(|amount| {
-                format!("p99 CPU steal was {amount}, and pauses by the VM's {NOTE} and higher percentiles (affected: telegraft ×5)")
+                format!("p99 CPU steal was {amount}, and pauses by the VM's {NOTE} and higher percentiles (affected: 5 replicas)")
             });
             assert!(summary.contains(&expected.unwrap_or_default()), "{summary}");
             assert_eq!(

@@ -362,3 +362,25 @@ fn a_rate_is_marked_if_its_probe_had_too_few_samples_for_the_slo() {
         }
     }
 }
+
+#[test]
+fn a_small_plot_leaves_the_lowest_failing_rate_to_the_caption() {
+    let dir = tempfile::tempdir().unwrap();
+    probes(dir.path(), &THREE_SEARCHES);
+    let layout = PlotLayout {
+        x: "replicas".to_owned(),
+        y: vec!["max-rate".to_owned()],
+        size: Some("8.5x6cm".parse().unwrap()),
+        ..PlotLayout::default()
+    };
+    let drawn = texts(&query(dir.path()), &layout).join(" ");
+    assert!(
+        drawn.contains("3 estimates") && !drawn.contains("failing"),
+        "{drawn}"
+    );
+    let printed = query(dir.path()).plot(&layout).unwrap().messages.join(" ");
+    assert!(
+        printed.contains("lowest failing rate was 1,000 ops/s"),
+        "{printed}"
+    );
+}

@@ -110,8 +110,8 @@ fn the_report_compares_throughput_and_failover_of_all_systems() {
     );
     assert_eq!(
         answer(&draft, Question::Failover),
-        "After a leader crash, the mean write outage was 390 ms with telegraft (election timeout 300–600 ms), 1,300 ms with etcd \
-         (1,000–2,000 ms) and 5,200 ms with nats (4,000–9,000 ms)."
+        "After a leader crash, the mean write outage was 390 ms with telegraft, 1,300 ms with etcd and 5,200 ms with nats. \
+         Election timeouts: telegraft 300–600 ms, etcd 1,000–2,000 ms, nats 4,000–9,000 ms."
     );
     assert_has(markdown, "| 4,000–9,000 | 1,000 | 3 |");
     let ratios = table(&paths, "systems", &["system", "ops_per_s_ratio"]);

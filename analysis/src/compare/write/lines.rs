@@ -8,13 +8,11 @@ use crate::compare::rows::{MetricRow, SideSample};
 use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{Step, TrendRow};
 use crate::compare::trial::{Statistic, is_beside_load};
+use crate::groups::metric::Metric;
 use crate::lists::text_if;
 use crate::number::{Number, all_digits, sig3, signed_percent};
-use crate::report::document::Cell;
-use crate::report::document::CpuLimitNote;
-use crate::report::wording::fault_times::catch_up_resolution;
+use crate::report::document::{Cell, Note, OutputKind, Shown};
 use crate::report::wording::phrases::pluralize;
-use crate::report::wording::steal;
 use crate::stats::{CONFIDENCE, confidence};
 
 const POOLING_NOTE: &str =
@@ -141,17 +139,21 @@ impl Comparison {
         lines.collect()
     }
 
-    fn steal_note(&self) -> Option<String> {
-        let mut configurations = Vec::new();
+    fn value_notes(&self) -> Vec<Note> {
+        let mut shown = Shown::default();
+        for line in self.lines() {
+            shown.metrics.push(line.statistic.metric());
+            shown
+                .metrics
+                .extend((line.op == SEEN).then_some(Metric::DeliveryLatency));
+        }
         for pair in &self.pairs {
-            for (mut side, letter) in pair.steal.clone().into_iter().zip(self.letters) {
-                if !self.compared.has_one_source() {
-                    side.name += &format!(" in {letter}");
-                }
-                configurations.push(side);
+            for (mut side, letter) in pair.facts.clone().into_iter().zip(self.letters) {
+                side.name += &text_if(!self.compared.has_one_source(), format!(" in {letter}"));
+                shown.rows.push(side);
             }
         }
-        Some(steal::phrase(&configurations, "configuration")? + ".")
+        shown.notes(OutputKind::Comparison)
     }
 
     /// Returns the sentences below the table.
@@ -170,12 +172,7 @@ impl Comparison {
         }
         lines.extend(self.fault_notes());
         lines.extend_from_slice(&self.poll_notes);
-        if self.pairs.iter().any(|pair| pair.has_cpu_limit) {
-            lines.push(CpuLimitNote.sentence());
-        }
-        if any_row(|row| steal::affects(row.statistic.metric())) {
-            lines.extend(self.steal_note());
-        }
+        lines.extend(self.value_notes().iter().map(Note::sentence));
         for stalls in &self.stalls {
             lines.push(self.describe_stalls(stalls) + ".");
         }
@@ -192,12 +189,6 @@ impl Comparison {
         let mut notes = Vec::new();
         if lines.iter().any(|line| line.statistic.is_fault_time()) {
             notes.push(FAULT_NOTE.to_owned());
-        }
-        if lines
-            .iter()
-            .any(|line| line.statistic == Statistic::CatchUp)
-        {
-            notes.push(catch_up_resolution().sentences);
         }
         let mut samples = lines.iter().flat_map(|line| line.values);
         if samples.any(|sample| sample.limits.is_lower_bound) {

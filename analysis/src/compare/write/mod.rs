@@ -24,7 +24,6 @@ pub(super) use change::describe_row;
 use telegraft_formats::results::Problem;
 
 use super::comparison::{Compared, Comparison, InvalidRun};
-use super::pairs::name;
 use super::rows::MetricRow;
 use super::trial::is_beside_load;
 use crate::input::data::file_kind;
@@ -50,28 +49,9 @@ impl Comparison {
     /// Returns the facts that may invalidate the comparison, beginning with a change of the
     /// machine.
     fn all_warnings(&self) -> Vec<String> {
-        let mut warnings = [
-            self.distortion_warnings(),
-            self.fault_time_warnings(),
-            self.warnings.clone(),
-        ]
-        .concat();
+        let mut warnings = [self.distortion_warnings(), self.warnings.clone()].concat();
         if let Some(drift) = self.machine_drift(&self.rows) {
             warnings.insert(0, self.describe_drift(drift));
-        }
-        warnings
-    }
-
-    /// Gives each caveat on the times after faults, with its configuration and side.
-    fn fault_time_warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::new();
-        for pair in self.pairs.iter().filter(|pair| pair.has_same_faults) {
-            let configuration = name(&pair.workload, &pair.system);
-            for (caveats, letter) in pair.fault_caveats.iter().zip(self.letters) {
-                for caveat in caveats {
-                    warnings.push(format!("{caveat}: {configuration} ({letter})"));
-                }
-            }
         }
         warnings
     }

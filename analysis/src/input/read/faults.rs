@@ -27,9 +27,10 @@ pub(super) fn read(
     for (index, run) in directory.runs.iter_mut().enumerate() {
         // A spreadsheet may have sorted the file by another column.
         run.faults.sort_by_key(|fault| fault.start_ms);
+        let mut workloads = workloads.iter();
+        let workload = workloads.find(|workload| workload.name == run.config().workload);
+        run.has_listeners = workload.is_some_and(|workload| workload.listening.is_some());
         if run.faults.len() < run.events.iter().filter_map(begun_fault).count() {
-            let mut workloads = workloads.iter();
-            let workload = workloads.find(|workload| workload.name == run.config().workload);
             run.faults = reconstruct(run, workload.map_or(&[], |workload| &workload.faults));
         }
         if run.faults.is_empty() {

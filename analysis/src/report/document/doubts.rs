@@ -3,7 +3,7 @@
 //! A marked cell carries its reasons, and a table derives its notes from its cells. So a note is
 //! there exactly if its mark is. Programs get the plain values.
 
-use super::{Cell, CpuLimitNote, Figure, Table, Text, set_up_sentence};
+use super::{Cell, Figure, Note, Table, Text, set_up_sentence};
 use crate::groups::distortion::Distortion;
 use crate::lists::{capitalized, distinct, grouped_by, listed, text_if, up_to};
 use crate::plots::{Plot, marked_label};
@@ -146,12 +146,11 @@ impl Table {
         cells.flat_map(Cell::doubts).cloned().collect()
     }
 
-    /// Returns the notes on the cells' doubts, and then the table's own.
+    /// Returns the notes on the cells' doubts, the table's own, and those on its values.
     pub(crate) fn all_notes(&self) -> Vec<Text> {
         let mut all = [notes(&self.doubts()), self.notes.clone()].concat();
-        all.extend(self.steal_note());
+        all.extend(self.value_notes().iter().map(Note::text));
         all.extend(set_up_sentence(&self.set_up).map(Text::plain));
-        all.extend(self.cpu_limit.map(CpuLimitNote::text));
         all
     }
 }
@@ -160,23 +159,21 @@ impl Figure {
     /// Like [`Figure::from_plot`], for a plot that marks the values with these doubts. Both the
     /// picture and the notes give the reasons, because either may be handed in.
     pub(crate) fn from_marked_plot(plot: Plot, what: &str, doubts: &[Doubt]) -> Figure {
-        Figure::from_annotated_plot(plot, what, doubts, None)
+        Figure::from_annotated_plot(plot, what, doubts, &[])
     }
 
-    /// Like [`Figure::from_marked_plot`], with the note on a CPU limit.
+    /// Like [`Figure::from_marked_plot`], with the notes on its values.
     pub(crate) fn from_annotated_plot(
         plot: Plot,
         what: &str,
         doubts: &[Doubt],
-        cpu_limit: Option<CpuLimitNote>,
+        value_notes: &[Note],
     ) -> Figure {
-        let pauses = cpu_limit.map(CpuLimitNote::phrase);
-        let footnotes: Vec<String> = footnote(doubts).into_iter().chain(pauses).collect();
+        let mut footnotes: Vec<String> = footnote(doubts).into_iter().collect();
+        footnotes.extend(value_notes.iter().filter_map(Note::footnote));
         let mut figure = Figure::from_plot(plot.with_footnotes(&footnotes), what);
-        for note in notes(doubts)
-            .into_iter()
-            .chain(cpu_limit.map(CpuLimitNote::text))
-        {
+        let texts = value_notes.iter().map(Note::text);
+        for note in notes(doubts).into_iter().chain(texts) {
             figure = figure.with_note(Text::plain(" ").then(note));
         }
         figure

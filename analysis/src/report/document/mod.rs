@@ -3,20 +3,19 @@
 mod blanks;
 mod brief;
 mod column_key;
-mod cpu_limit_note;
 pub(crate) mod doubts;
 mod layout;
+mod notes;
 mod rounding;
-mod steal_note;
 mod table;
 pub(crate) mod text;
 mod titles;
 
 pub(crate) use blanks::{Role, explanations};
 pub(crate) use column_key::key_with;
-pub(crate) use cpu_limit_note::CpuLimitNote;
 pub(crate) use doubts::Doubt;
 pub(crate) use layout::OPEN_PLOTS;
+pub(crate) use notes::{MIN_STEAL, Note, NoteKind, OutputKind, RowFacts, Shown, steal_amount};
 pub(crate) use rounding::Rounded;
 pub(crate) use table::{
     BEYOND_TIMEOUT, Cell, Column, ColumnKind, FEW_SAMPLES, MARK, Table, UNKNOWN, are_unknown,

@@ -5,9 +5,10 @@ use std::borrow::Cow;
 use telegraft_formats::results::Percentile;
 
 use super::blanks::Role;
-use super::cpu_limit_note::CpuLimitNote;
 use super::doubts::Doubt;
+use super::notes::{OutputKind, RowFacts, Shown};
 use super::text::Text;
+use crate::groups::metric::Metric;
 use crate::number::Number;
 
 /// A table. Each row has one cell per column.
@@ -28,10 +29,12 @@ pub(crate) struct Table {
     pub(crate) rows: Vec<Vec<Cell>>,
     /// Explanations of marks in the table. Outputs print [`Table::all_notes`].
     pub(crate) notes: Vec<Text>,
-    /// It follows the description.
-    pub(crate) cpu_limit: Option<CpuLimitNote>,
-    /// The note on the CPU steal of the table's runs. Outputs print [`Table::steal_note`].
-    pub(crate) steal: Option<String>,
+    /// Decides the kinds of its [notes on values](Table::value_notes).
+    pub(crate) output: OutputKind,
+    /// The facts of all configurations in the table.
+    pub(crate) facts: Vec<RowFacts>,
+    /// What each row shows, with its index in the whole table.
+    pub(crate) shown_by_row: Vec<(usize, Shown)>,
     /// The cells that CSV lists as marked, although readers see no mark. Each is the index of a row
     /// and the key of a column.
     pub(crate) csv_only_marks: Vec<(usize, String)>,
@@ -62,6 +65,10 @@ pub(crate) struct Column {
     pub(crate) unit: &'static str,
     pub(crate) kind: ColumnKind,
     pub(crate) role: Role,
+    /// The metric whose notes the values get. A confidence interval has that of its value.
+    pub(crate) metric: Option<Metric>,
+    /// Whether the metric is a percentile of deliveries.
+    pub(crate) is_delivery: bool,
     /// Whether terminals, which have little room, omit the column.
     pub(crate) page_only: bool,
     /// Whether the report omits the column too.
@@ -133,6 +140,9 @@ pub(crate) const FEW_SAMPLES: &str =
     "⚠ Too few samples: this is just the maximum (p99 needs 100, p99.9 1,000).";
 
 impl Column {
+    pub(crate) const P50: Column = Column::number("p50_ms", "p50", "ms").of(Metric::P50);
+    pub(crate) const P99: Column = Column::number("p99_ms", "p99", "ms").of(Metric::P99);
+
     const fn new(
         key: Cow<'static, str>,
         header: Cow<'static, str>,
@@ -145,6 +155,8 @@ impl Column {
             unit,
             kind,
             role: Role::ByPosition,
+            metric: None,
+            is_delivery: false,
             page_only: false,
             file_only: false,
             data_only: false,
@@ -230,6 +242,12 @@ impl Column {
     pub(crate) fn percentile(prefix: &str, percentile: Percentile) -> Self {
         let key = format!("{}{}_ms", prefix.replace(' ', "_"), percentile.key());
         Column::owned_number(key, prefix.to_owned() + &percentile.name(), "ms")
+            .of(Metric::Response(percentile))
+    }
+
+    pub(crate) const fn of(mut self, metric: Metric) -> Self {
+        self.metric = Some(metric);
+        self
     }
 
     pub(crate) const fn with_role(mut self, role: Role) -> Self {
@@ -376,8 +394,9 @@ impl Table {
             columns: columns.to_vec(),
             rows: Vec::new(),
             notes: Vec::new(),
-            cpu_limit: None,
-            steal: None,
+            output: OutputKind::SectionTable,
+            facts: Vec::new(),
+            shown_by_row: Vec::new(),
             csv_only_marks: Vec::new(),
             caveats: Vec::new(),
             preferred_rows: Vec::new(),

@@ -6,8 +6,7 @@ use telegraft_formats::systems::System;
 use crate::lists::{distinct, text_if};
 use crate::report::document::text::{WIDTH, shortened, wrap};
 use crate::report::document::{
-    Block, Cell, Column, CpuLimitNote, Doubt, FEW_SAMPLES, MARK, Role, Span, Table, Text, UNKNOWN,
-    doubts,
+    Block, Cell, Column, Doubt, FEW_SAMPLES, MARK, Role, Span, Table, Text, UNKNOWN, doubts,
 };
 use crate::report::sections::summary::{Label, Layout, Row, Summary};
 use crate::report::sections::topics::Headline;
@@ -223,9 +222,7 @@ fn titled_table(table: &Table, explained: &mut Vec<Doubt>) -> Option<String> {
     let table = table.for_terminal()?;
     let mut new_doubts = table.doubts();
     new_doubts.retain(|new| explained.iter().all(|old| old.distortion != new.distortion));
-    let mut notes = [doubts::notes(&new_doubts), table.notes.clone()].concat();
-    notes.extend(table.steal_note());
-    notes.extend(table.cpu_limit.map(CpuLimitNote::text));
+    let notes = [doubts::notes(&new_doubts), table.notes.clone()].concat();
     let notes: Vec<String> = notes.iter().map(Text::terminal).collect();
     explained.extend(new_doubts);
     Some(format!(

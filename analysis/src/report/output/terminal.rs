@@ -1,13 +1,14 @@
 //! Writes reports for the terminal: the most important tables and findings.
 
+use crate::groups::metric::Metric;
 use crate::report::document::text::{one_line, wrap};
-use crate::report::document::{Document, MARK, Table, TableId, Text};
+use crate::report::document::{Document, MARK, OutputKind, Table, TableId, Text};
 use crate::report::sections::results::{consistency, stress};
 use crate::report::sections::{disturbed, topics, warnings};
 use crate::report::wording::cells::{invalid_reason, run_name};
 use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
-use crate::report::wording::{cpu_limit, machine, steal};
+use crate::report::wording::{machine, notes};
 
 /// The tables for the terminal.
 const SHOWN: &[TableId] = &[
@@ -73,9 +74,8 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
     if let Some(note) = disturbed::noise_note(context) {
         findings.push(Text::plain(note));
     }
-    findings.extend(cpu_limit::note(&context.all()).map(|note| note.text()));
-    let steal = steal::of_groups(&context.all());
-    findings.extend(steal.map(|phrase| Text::plain(phrase + ".")));
+    let notes = notes::sentences(OutputKind::SectionTable, &[Metric::P99], &context.all());
+    findings.extend(notes.into_iter().map(Text::plain));
     findings.extend(consistency::findings(context));
     let sections = document
         .sections

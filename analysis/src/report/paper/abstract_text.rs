@@ -217,7 +217,7 @@ fn is_doubtful(context: &Context<'_>, covered: &[&Group<'_>]) -> bool {
     runs.any(|run| !run.valid())
         || !cells::doubts(covered).is_empty()
         || !caveats::sentences(context, covered).is_empty()
-        || caveats::delayed_ack(&context.all()).is_some()
+        || !caveats::value_notes(&context.all()).is_empty()
 }
 
 fn chat_sentences(context: &Context<'_>, chat: &Group<'_>) -> Option<String> {
@@ -240,7 +240,7 @@ fn speed_sentences(context: &Context<'_>, main_group: Option<&Group<'_>>) -> Opt
     };
     let sentences = [
         Some(sentence),
-        latency::cpu_limit_note(&quoted),
+        latency::answer_notes(&quoted),
         join_sentence(&quoted),
         marks_sentence(&quoted),
     ];

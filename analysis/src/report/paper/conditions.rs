@@ -3,7 +3,7 @@
 use telegraft_formats::settings::Setting;
 
 use super::conclusions::Conclusion;
-use super::latency::cpu_limit_note;
+use super::latency::answer_notes;
 use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
@@ -103,7 +103,7 @@ pub(super) fn delay_findings(context: &Context<'_>) -> Vec<String> {
     let effects = delay_sentences(context, &steps).into_iter();
     let mut sentences = distinct(effects.chain(floor::answer(context)));
     sentences.extend(doubts::sentences(&cells::doubts(&groups)));
-    sentences.extend(cpu_limit_note(&groups));
+    sentences.extend(answer_notes(&groups));
     sentences
 }
 
@@ -155,6 +155,6 @@ fn latency_conclusion(
     incomplete.retain(|group| cells::has_many_excluded(group));
     let excluded_runs = excluded_runs_note(&incomplete).map(|note| note.content());
     conclusion.caveats.extend(excluded_runs);
-    conclusion.caveats.extend(cpu_limit_note(groups));
+    conclusion.caveats.extend(answer_notes(groups));
     Some(conclusion)
 }

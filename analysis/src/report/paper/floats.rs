@@ -77,6 +77,7 @@ impl Floats {
         // The method has the workloads and the machine.
         table.conditions.clear();
         table.caption = table.caption.typeset();
+        table.fix_value_notes(|_| true);
         table.notes = table.notes.iter().map(Text::typeset).collect();
         if let Some(at) = table.position("transport") {
             table.columns[at] = table.columns[at]

@@ -5,16 +5,16 @@ use telegraft_formats::settings::Setting;
 use super::workloads::chat_first;
 use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
+use crate::groups::metric::Metric;
 use crate::input::run::{P50, P90, P99};
-use crate::lists::present;
-use crate::report::document::{Cell, Column, Table, TableId};
+use crate::report::document::{Cell, Column, OutputKind, Table, TableId};
 use crate::report::sections::results::latency::{generator_delay, latency_sentence};
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{self, delivery, floor};
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, keep_first_directory};
+use crate::report::wording::notes;
 use crate::report::wording::phrases::mix;
-use crate::report::wording::{cpu_limit, steal};
 
 const CAPTION: &str = "Response time percentiles, pooled over all trials.";
 
@@ -50,8 +50,7 @@ pub(super) fn chat<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
 
 /// Returns what must follow the [`sentence`] on a load where no table is near.
 pub(super) fn notes(group: &Group<'_>) -> Vec<String> {
-    let steal = steal::of_groups(&[group]).map(|note| note + ".");
-    present([cpu_limit_note(&[group]), steal])
+    notes::sentences(OutputKind::Finding, &[Metric::P99], &[group])
 }
 
 /// Gives the response times of a load.
@@ -68,16 +67,16 @@ pub(super) fn delivery_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group
     })
 }
 
-/// Returns the note that must follow sentences on the latencies of `groups`, if any of them had a
-/// CPU limit.
-pub(super) fn cpu_limit_note(groups: &[&Group<'_>]) -> Option<String> {
-    cpu_limit::note(groups).map(|note| note.sentence())
+/// Returns the notes that follow sentences on the latencies of `groups`, beside their table.
+pub(super) fn answer_notes(groups: &[&Group<'_>]) -> Option<String> {
+    let notes = notes::sentences(OutputKind::Answer, &[Metric::P99], groups);
+    (!notes.is_empty()).then(|| notes.join(" "))
 }
 
-/// Returns the [`cpu_limit_note`] for the headline of two versions, if that compares latencies.
+/// Returns the [`answer_notes`] for the headline of two versions, if that compares latencies.
 pub(super) fn note_on_versions_headline(versions: &Versions<'_, '_>) -> Option<String> {
     let first = *versions.groups().first()?;
-    cpu_limit_note(&[first]).filter(|_| first.is_open())
+    answer_notes(&[first]).filter(|_| first.is_open())
 }
 
 /// Has a row for each operation of each load. A user's program has no table of lower bounds, so

@@ -370,7 +370,7 @@ fn latency_section(report: &PartReport<'_>, has_experiments: bool) -> PaperSecti
     };
     times.extend(loads.iter().filter_map(sentence));
     let quoted_groups = [latency::delivery_groups(context), loads.clone()].concat();
-    times.extend(latency::cpu_limit_note(&quoted_groups));
+    times.extend(latency::answer_notes(&quoted_groups));
     times.extend(present([
         own_program::delayed_ack(all_systems, Audience::Examiner),
         results::latency::pool_wait_caveat(context),
@@ -413,7 +413,7 @@ fn placement_section(context: &Context<'_>) -> PaperSection {
     let mut answers = places::answers(context);
     if !answers.is_empty() {
         let groups = places::groups(context);
-        answers.extend(latency::cpu_limit_note(&groups));
+        answers.extend(latency::answer_notes(&groups));
     }
     let answer = answers.into_iter().map(Text::plain).collect();
     let table = places::table_with(context, english::site_name).brief();
@@ -449,7 +449,7 @@ fn replicas_section(context: &Context<'_>, summary: &Summary, document: &Documen
     // The answer compares latencies in an open loop, and throughput otherwise.
     let main_curve = results::replicas::curves(context).pop().unwrap_or_default();
     if !sentences.is_empty() && main_curve.iter().any(|group| group.is_open()) {
-        sentences.extend(latency::cpu_limit_note(&main_curve));
+        sentences.extend(latency::answer_notes(&main_curve));
     }
     let plots = [
         "cost-replicas",
@@ -488,7 +488,7 @@ fn versions_section(
 ) -> PaperSection {
     let paragraphs = versions.map(|compared| {
         let mut sentences = compared.sentences();
-        sentences.extend(latency::cpu_limit_note(&compared.groups()));
+        sentences.extend(latency::answer_notes(&compared.groups()));
         [sentences, other_program_verdicts(all_systems, versions)]
     });
     let answer = paragraphs.unwrap_or_default().map(paragraph).concat();
@@ -560,7 +560,7 @@ fn systems_section(results: &Results<'_>, experiments: &[Experiment<'_>]) -> Pap
 /// Adds the caveat on delayed ACKs to tables that compare throughput, which the delay may limit.
 fn with_ack_caveat(context: &Context<'_>, mut tables: Vec<Table>) -> Vec<Table> {
     if let Some(first) = tables.first_mut() {
-        first.caveats.extend(caveats::delayed_ack(&context.all()));
+        first.caveats.extend(caveats::value_notes(&context.all()));
     }
     tables
 }

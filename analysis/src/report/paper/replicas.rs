@@ -39,8 +39,8 @@ const COLUMNS: [Column; 13] = [
     Column::number("ops_per_s_ratio", "ratio", ""),
     Column::confidence_interval("ops_per_s_ratio_95", ""),
     Column::text("change", "change (95 % CI)"),
-    Column::number("p50_ms", "p50", "ms"),
-    Column::number("p99_ms", "p99", "ms"),
+    Column::P50,
+    Column::P99,
     Column::number("leader_cpu_us", "leader", "µs"),
     Column::number("messages_per_op", "messages", ""),
 ];
@@ -103,6 +103,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         + &text_if(omits_latency, CPU_LIMIT_CAPTION);
     let mut table = context.table(TableId::Replicas, &caption, &groups, &COLUMNS);
     table.notes.extend(lost_quorum_note(&groups));
+    table.facts.retain(|row| !row.has_cpu_limit);
     for (nth, group) in groups.iter().enumerate() {
         let config = group.config();
         let op = main_op(group);

@@ -1,6 +1,6 @@
 //! Answers the paper's hypothesis that throughput saturates as the clients of a closed loop grow.
 
-use super::latency::cpu_limit_note;
+use super::latency::answer_notes;
 use super::speed::{clients, median};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
@@ -132,6 +132,6 @@ pub(super) fn answer(context: &Context<'_>) -> Vec<String> {
         };
         sentences.push(format!("The answer is the same with {others}."));
     }
-    sentences.extend(cpu_limit_note(&quoted_groups));
+    sentences.extend(answer_notes(&quoted_groups));
     sentences
 }

@@ -2,7 +2,7 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::latency::cpu_limit_note;
+use super::latency::answer_notes;
 use super::workloads::{chat_first, mostly};
 use crate::groups::group::Group;
 use crate::input::run::{P50, P99};
@@ -24,8 +24,8 @@ const COLUMNS: [Column; 9] = [
     Column::number("clients", "clients", ""),
     Column::number("ops_per_s", "throughput", "ops/s"),
     Column::confidence_interval("ops_per_s_95", "ops/s"),
-    Column::number("p50_ms", "p50", "ms"),
-    Column::number("p99_ms", "p99", "ms"),
+    Column::P50,
+    Column::P99,
 ];
 
 /// Returns the throughput as the tables show it.
@@ -78,7 +78,7 @@ pub(super) fn answer(context: &Context<'_>) -> Vec<String> {
     if fastest != main {
         sentences.extend(rate_with_interval(context, fastest, "peak closed-loop "));
     }
-    sentences.extend(cpu_limit_note(&[main, fastest]));
+    sentences.extend(answer_notes(&[main, fastest]));
     sentences
 }
 

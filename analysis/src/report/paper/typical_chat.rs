@@ -1,6 +1,6 @@
 //! The latency of a typical chat on each number of replicas.
 
-use super::latency::{cpu_limit_note, main_groups};
+use super::latency::{answer_notes, main_groups};
 use super::workloads::is_like_chat;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
@@ -20,9 +20,9 @@ const COLUMNS: [Column; 7] = [
     Column::text("op", "operation"),
     Column::text("replicas", "replicas"),
     Column::number("ops_per_s", "rate", "ops/s"),
-    Column::number("p50_ms", "p50", "ms"),
+    Column::P50,
     Column::text("change", "change (95 % CI)"),
-    Column::number("p99_ms", "p99", "ms"),
+    Column::P99,
 ];
 
 /// Returns the clusters of each size under an open loop with many more reads than sends. Returns
@@ -41,11 +41,7 @@ pub(super) fn sizes<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a
 
 /// Introduces the workload, and compares the largest cluster with the smallest.
 pub(super) fn answer(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
-    let effect = present([
-        Some(effect_sentence(context, sizes)?),
-        cpu_limit_note(sizes),
-    ])
-    .join(" ");
+    let effect = present([Some(effect_sentence(context, sizes)?), answer_notes(sizes)]).join(" ");
     let workload = &sizes[0].config().workload;
     let percent = sig3(share_of_sends(context, sizes[0]) * 100.0);
     Some(format!(

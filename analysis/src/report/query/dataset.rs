@@ -12,9 +12,8 @@ use crate::input::op::Op;
 use crate::input::run::Run;
 use crate::lists::{grouped_by, join_non_empty};
 use crate::report::document::text::one_line;
-use crate::report::document::{CpuLimitNote, Doubt, Text};
+use crate::report::document::{Doubt, Note, RowFacts, Text};
 use crate::report::wording::description::{Description, Scope};
-use crate::report::wording::fault_times::TimingNote;
 use crate::stats::Estimate;
 
 /// The index of a row: one configuration, with all its trials.
@@ -59,14 +58,9 @@ pub(crate) trait Dataset {
         Description::default()
     }
 
-    /// Returns the note on the rows' latencies, if one of them has a CPU limit.
-    fn cpu_limit_note(&self, _rows: &[Row]) -> Option<CpuLimitNote> {
+    /// Returns what the notes on a row's values need to know.
+    fn facts(&self, _row: Row, _name: String) -> Option<RowFacts> {
         None
-    }
-
-    /// Returns the CPU steal of each trial behind a row's latencies.
-    fn steal_by_trial(&self, _row: Row) -> Vec<f64> {
-        Vec::new()
     }
 
     /// Whether a value comes from an overload that its workload asks for. Only programs are told.
@@ -78,16 +72,6 @@ pub(crate) trait Dataset {
     /// other settings that both have.
     fn are_comparable(&self, _row: Row, _reference: Row, _changed: &Dimension) -> bool {
         true
-    }
-
-    /// Names the election timeouts of some rows, if they may differ.
-    fn election_timeouts(&self, _rows: &[Row]) -> Option<String> {
-        None
-    }
-
-    /// Says which of the benchmark's own waits are in the rows' durations.
-    fn timing_notes(&self, _rows: &[Row], _metrics: &[MetricInfo]) -> Vec<TimingNote> {
-        Vec::new()
     }
 
     /// Groups the rows that differ only in the outcome of their requests.
@@ -300,7 +284,6 @@ pub(crate) struct SetUp {
     pub(crate) remarks: Vec<String>,
     /// Whether a value is a throughput, which an offered rate would fix.
     pub(crate) has_throughput: bool,
-    pub(crate) cpu_limit: Option<CpuLimitNote>,
 }
 
 impl SetUp {
@@ -331,6 +314,8 @@ pub(crate) struct Annotations {
     pub(crate) conditions: String,
     /// The notes below a table.
     pub(crate) notes: Vec<Text>,
+    /// The notes on a plot's values. A table derives its own from its columns.
+    pub(crate) value_notes: Vec<Note>,
     /// The operation of all rows, if the user chose none.
     pub(crate) operation: Option<Op>,
     pub(crate) has_violation: bool,
@@ -340,7 +325,7 @@ pub(crate) struct Annotations {
     pub(crate) marked_lines: Vec<usize>,
     /// What a plot without caption and notes must say in its subtitle, besides the description.
     pub(crate) essentials: Vec<String>,
-    /// The precision of values without error bars. A small plot leaves it to the notes.
+    /// The precision of values without error bars. A small plot has only the first phrase.
     pub(crate) precision: Vec<String>,
     pub(crate) set_up: SetUp,
     /// Names the dimensions of a plot's legend, if its entries do not explain themselves.

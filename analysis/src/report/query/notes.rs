@@ -2,18 +2,16 @@
 
 use super::Filter;
 use super::dataset::{Annotations, Dimension, Flag, MetricInfo, Row, SetUp, label, partition};
-use super::results::{OP, TRIAL};
+use super::results::OP;
 use super::selection::Selection;
 use crate::groups::metric::Metric;
-use crate::input::op::{ALL, Op};
-use crate::lists::{distinct, grouped_by, join_non_empty, listed, up_to};
+use crate::input::op::{ALL, Op, delivery};
+use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if, up_to};
 use crate::report::document::doubts::BASELINE;
 use crate::report::document::text::one_line;
-use crate::report::document::{Doubt, Text};
+use crate::report::document::{Doubt, RowFacts, Shown, Text};
 use crate::report::wording::description::Scope;
 use crate::report::wording::phrases::{capitalized, plural};
-use crate::report::wording::steal::{self, Steal};
-use crate::report::wording::{cpu_limit, election_timeouts};
 
 /// The most rows that a note names.
 const MAX_NAMED: usize = 6;
@@ -56,6 +54,13 @@ impl Selection<'_> {
         one_line(&join_non_empty(operation.into_iter().chain(filters), "; "))
     }
 
+    /// Like [`Self::scope`], for a plot: `sends; trial 1`.
+    pub(super) fn scope_in_words(&self, operation: Option<Op>) -> String {
+        let operation = operation.map(|op| text_if(op == *ALL, "all ") + &plural(&op));
+        let filters = self.filters.iter().map(filter_in_words);
+        one_line(&join_non_empty(operation.into_iter().chain(filters), "; "))
+    }
+
     /// Describes the experiment behind some metrics. The output has the values of the `shown`
     /// dimensions.
     pub(super) fn set_up(&self, metrics: &[MetricInfo], shown: &[&Dimension]) -> SetUp {
@@ -82,31 +87,35 @@ impl Selection<'_> {
         let mut run_metrics = metrics.iter().filter_map(|metric| metric.run_metric);
         let is_throughput =
             |metric| matches!(metric, Metric::AchievedPerS | Metric::MessageBytesPerS);
-        let has_throughput = run_metrics.clone().any(is_throughput);
-        let has_latency = run_metrics.any(cpu_limit::affects);
-        let cpu_limit = self.dataset.cpu_limit_note(&self.rows_with_references());
         SetUp {
             other_filters,
             remarks: Vec::new(),
             description,
-            has_throughput,
-            cpu_limit: cpu_limit.filter(|_| has_latency),
+            has_throughput: run_metrics.any(is_throughput),
         }
     }
 
-    /// Returns a table's note on CPU steal. The `shown` dimensions name the rows.
-    pub(super) fn steal(&self, metrics: &[MetricInfo], shown: &[&Dimension]) -> Option<String> {
-        let mut run_metrics = metrics.iter().filter_map(|metric| metric.run_metric);
-        if !run_metrics.any(steal::affects) {
-            return None;
+    /// Returns the metrics of some rows, with the rows' references. The `dimensions` name the rows.
+    pub(super) fn shown(
+        &self,
+        rows: &[Row],
+        metrics: &[MetricInfo],
+        dimensions: &[&Dimension],
+    ) -> Shown {
+        let mut metrics: Vec<Metric> = metrics.iter().filter_map(|one| one.run_metric).collect();
+        let mut runs = rows.iter().filter_map(|row| self.dataset.run(*row));
+        if runs.any(|(_, op)| *op == delivery()) {
+            metrics.push(Metric::DeliveryLatency);
         }
-        let rows = self.rows_with_references().into_iter().map(|row| Steal {
-            name: one_line(&label(row, shown)),
-            by_trial: self.dataset.steal_by_trial(row),
+        let references = rows.iter().filter_map(|row| self.reference(*row));
+        let all = references.chain(rows.iter().copied());
+        let rows = all.filter_map(|row| {
+            let facts = self.dataset.facts(row, one_line(&label(row, dimensions)))?;
+            let system = self.renames.in_prose(&facts.system);
+            Some(RowFacts { system, ..facts })
         });
-        let is_by_trial = shown.iter().any(|dimension| dimension.name == TRIAL);
-        let noun = if is_by_trial { "run" } else { "configuration" };
-        steal::phrase(&rows.collect::<Vec<_>>(), noun)
+        let rows = rows.collect();
+        Shown { metrics, rows }
     }
 
     /// Returns `None` for several values, which the rows, an axis or the legend name already.
@@ -145,23 +154,6 @@ impl Selection<'_> {
             annotations
                 .notes
                 .push(flag_note(&same_flag, metrics.len(), shown));
-        }
-        let rows = self.rows_with_references();
-        for note in self.dataset.timing_notes(&rows, metrics) {
-            annotations.essentials.extend(note.phrase.clone());
-            annotations.notes.push(note.into());
-        }
-        let mut run_metrics = metrics.iter().filter_map(|metric| metric.run_metric);
-        // A plot over time has no list of metrics, and shows the outage as a gap.
-        let shows_outage = metrics.is_empty() || run_metrics.any(election_timeouts::affect);
-        if shows_outage
-            && let Some(timeouts) = self.dataset.election_timeouts(&self.rows_with_references())
-        {
-            let timeouts = self.renames.in_prose(&timeouts);
-            annotations
-                .notes
-                .push(Text::plain(capitalized(&timeouts) + "."));
-            annotations.essentials.push(timeouts);
         }
         if let Some(note) = self.missing_reference_note() {
             annotations.notes.push(note);

@@ -12,7 +12,7 @@ use crate::lists::{join_non_empty, listed, text_if};
 use crate::number::Number;
 use crate::report::document::text::one_line;
 use crate::report::document::{
-    Cell, Column, ColumnKind, Table, Text, are_unknown, doubts, key_with,
+    Cell, Column, ColumnKind, OutputKind, Table, Text, are_unknown, doubts, key_with,
 };
 use crate::report::wording::cells;
 use crate::report::wording::machine;
@@ -201,6 +201,7 @@ pub(super) fn build(
         annotations.notes.extend(subtitle_notes(subtitle, &set_up));
     }
     let lines = selection.lines(&row_dimensions, column_dimensions);
+    let shown_by_line = lines.iter().map(|line| selection.shown(line, &[], &shown));
     let title = layout
         .title
         .clone()
@@ -221,8 +222,9 @@ pub(super) fn build(
                 annotations.conditions,
             ),
             notes: annotations.notes,
-            cpu_limit: set_up.cpu_limit,
-            steal: selection.steal(&metrics, &shown),
+            output: OutputKind::Table,
+            facts: selection.shown(&selection.rows, &[], &shown).rows,
+            shown_by_row: shown_by_line.enumerate().collect(),
             rows: vec![Vec::new(); lines.len()],
             ..Table::new(latex_name(&layout.name), caption.trim_start(), &[])
         },
@@ -428,7 +430,7 @@ impl Builder<'_> {
 
     fn add_readings(
         &mut self,
-        column: Column,
+        mut column: Column,
         metric: &MetricInfo,
         rows: &[Option<Row>],
         read: impl Fn(Row) -> Option<Reading>,
@@ -475,6 +477,7 @@ impl Builder<'_> {
             });
         }
         let interval_key = key_with(&column.key, "95");
+        column.metric = metric.run_metric;
         self.push(column, values);
         self.push(
             Column::owned_confidence_interval(interval_key, ""),

@@ -135,13 +135,9 @@ impl<'a> View<'a> {
             ..Custom::default()
         };
         let plot = sweep::draw_custom(&input, &custom);
-        let mut figure = Figure::from_annotated_plot(
-            plot,
-            "",
-            &annotations.doubts,
-            annotations.set_up.cpu_limit,
-        )
-        .with_note(annotations.trials);
+        let mut figure =
+            Figure::from_annotated_plot(plot, "", &annotations.doubts, &annotations.value_notes)
+                .with_note(annotations.trials);
         figure.caption = annotations.caption.trim_start();
         let set_up = &annotations.set_up;
         figure = figure.with_set_up(set_up.with_selection(annotations.operation.as_ref()));

@@ -4,14 +4,15 @@ use super::results::{latency, stages};
 use super::sweep_figures;
 use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::group::Group;
+use crate::groups::metric::Metric;
 use crate::lists::even_chunks;
 use crate::plots::{self, MAX_LINES, Plot, marked_label};
-use crate::report::document::{Block, Figure, Section, Text};
+use crate::report::document::{Block, Figure, OutputKind, Section, Text};
 use crate::report::wording::cells::{doubts, heading, ms};
 use crate::report::wording::colours;
 use crate::report::wording::context::{Context, by_workload};
-use crate::report::wording::cpu_limit;
 use crate::report::wording::description::{Description, Scope};
+use crate::report::wording::notes;
 use crate::report::wording::phrases::main_op;
 
 /// The maximum number of workloads with a plot of percentiles.
@@ -93,8 +94,8 @@ pub(super) fn latency_figure(
     caption: &str,
     drawn: &[&Group<'_>],
 ) -> Figure {
-    let note = cpu_limit::note(drawn);
-    Figure::from_annotated_plot(plot, caption, &doubts(drawn), note)
+    let notes = notes::shown(&[Metric::Mean], drawn).notes(OutputKind::SectionPlot);
+    Figure::from_annotated_plot(plot, caption, &doubts(drawn), &notes)
         .with_set_up(Description::new(context, drawn, scope).short())
 }
 

@@ -17,8 +17,8 @@ const COLUMNS: [Column; 7] = [
     Column::text("system", "system"),
     Column::text("generator", "generator"),
     Column::number("ok_per_s", "throughput", "ops/s"),
-    Column::number("p50_ms", "p50", "ms"),
-    Column::number("p99_ms", "p99", "ms"),
+    Column::P50,
+    Column::P99,
     Column::number("start_uncertainty_ms", "max start skew", "ms"),
 ];
 
@@ -40,7 +40,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 .map(|trial| trial.ok_per_s * trial.duration_s)
                 .sum();
             let uncertainty_us = trials.iter().map(|trial| trial.start_uncertainty_us).max();
-            table.row(vec![
+            table.about(&[group]).row(vec![
                 Cell::text(&group.config().workload),
                 cells::system(group),
                 Cell::text(&trials[0].generator),

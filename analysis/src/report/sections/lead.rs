@@ -96,9 +96,10 @@ pub(super) fn blocks(
     if context.is_sweep() {
         lead.blocks
             .extend(sweep::tables(context).into_iter().map(Block::Table));
-        lead.blocks.push(Block::FileOnlyTable(summary.table()));
+        lead.blocks
+            .push(Block::FileOnlyTable(summary.table(context)));
     } else {
-        lead.table(summary.table());
+        lead.table(summary.table(context));
     }
     // Stress runs have no rows in the summary.
     if summary.rows.is_empty() {

@@ -4,18 +4,18 @@ use telegraft_formats::results::RunVerdict;
 use telegraft_formats::results::cause::{other_writer_advice, verdict_advice, why_invalid};
 
 use super::warnings;
+use crate::groups::group::Group;
 use crate::groups::settings::CLOSED;
 use crate::input::op::ALL;
 use crate::input::run::{P50, P99, Run, missed, recorded_percentile};
 use crate::lists::text_if;
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, RowFacts, Table, TableId, Text};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{invalid_reason, latency};
 use crate::report::wording::context::Context;
-use crate::report::wording::cpu_limit;
 use crate::report::wording::description::{Description, Scope};
+use crate::report::wording::notes;
 use crate::report::wording::phrases::capitalized;
-use crate::report::wording::steal;
 
 const CAPTION: &str = "\
 These runs are invalid. Unless the last column says that a run is included, other tables use only its elections and, \
@@ -25,8 +25,8 @@ const COLUMNS: [Column; 6] = [
     Column::text("run", "run"),
     Column::text("why", "reason"),
     Column::number("ok_per_s", "throughput", "ops/s"),
-    Column::number("p50_ms", "p50", "ms"),
-    Column::number("p99_ms", "p99", "ms"),
+    Column::P50,
+    Column::P99,
     Column::text("change", "what to change"),
 ];
 
@@ -41,9 +41,14 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let groups =
         context.select(|group| !group.is_stress() && group.runs.iter().any(|run| !run.valid()));
     table.set_up = Description::new(context, &groups, &Scope::of_runs()).short();
-    table.cpu_limit = cpu_limit::note(&groups);
-    table.steal = steal::of_runs(&runs);
     for run in runs {
+        let mut alone = Group::new(vec![run]);
+        // This table shows the values that the others exclude.
+        alone.included_runs = vec![run];
+        table.facts.push(RowFacts {
+            is_single_run: true,
+            ..notes::facts(&alone, run.name.clone())
+        });
         let reason = invalid_reason(run);
         let percentile = |per_mille: u64| match (run.row(ALL), run.latencies_of(ALL, "")) {
             (_, Some(latencies)) => latency(latencies.at(per_mille, run.total(missed))),
@@ -51,7 +56,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             (None, None) => Cell::Unknown,
         };
         let inclusion = text_if(run.is_included(), "Included in the results. ");
-        table.row(vec![
+        table.about(&[&alone]).row(vec![
             Cell::text(&run.name),
             Cell::text(reason.trim_start_matches(INVALID)).marked(),
             Cell::number(Some(run.ok_per_s())),

@@ -3,6 +3,7 @@
 use telegraft_formats::results::RunRow;
 
 use crate::groups::group::{Group, pooled};
+use crate::groups::metric::Metric;
 use crate::input::op::ALL;
 use crate::input::run::{P50, P95, P99, Run, missed, sum};
 use crate::input::system::is_default;
@@ -10,9 +11,8 @@ use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, invalid_reason_in_words};
 use crate::report::wording::context::Context;
-use crate::report::wording::cpu_limit;
 use crate::report::wording::phrases::pluralize;
-use crate::report::wording::{steal, trials};
+use crate::report::wording::{notes, trials};
 use crate::stats;
 
 /// The published results, with their sources.
@@ -90,11 +90,11 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         Column::text("system", "system"),
         Column::number("offered_per_s", "offered", "ops/s"),
         Column::number("achieved_per_s", "achieved", "ops/s"),
-        Column::number("mean_ms", "mean", "ms"),
-        Column::number("p50_ms", "p50", "ms"),
-        Column::number("p95_ms", "p95", "ms"),
-        Column::number("p99_ms", "p99", "ms"),
-        Column::number("max_ms", "max", "ms"),
+        Column::number("mean_ms", "mean", "ms").of(Metric::Mean),
+        Column::P50,
+        Column::percentile("", P95.into()),
+        Column::P99,
+        Column::percentile("", 1000.into()),
         Column::number("failed", "failed", ""),
         Column::number("requests", "requests", "").page_only(),
     ];
@@ -113,7 +113,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 .iter()
                 .find(|line| line.target == target && line.replicas == replicas);
             if shown_replicas != Some(replicas) {
-                table.row(row(
+                table.about(&[]).row(row(
                     &name,
                     replicas,
                     Cell::text("original"),
@@ -136,15 +136,16 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             let system = Cell::text(system)
                 .marked_if(runs.is_empty() || !group.minor_flaws().is_empty())
                 .with_doubts(cells::doubts(&[group]));
-            table.row(row(&name, replicas, system, measured_cells(group, runs)));
+            table
+                .about(&[group])
+                .row(row(&name, replicas, system, measured_cells(group, runs)));
             let left_out = group.runs.iter().filter(|run| !run.is_included());
             let notes =
                 left_out.map(|run| format!("{}: {}", run.name, invalid_reason_in_words(run)));
             table.notes.extend(notes.map(Text::warning));
         }
     }
-    table.cpu_limit = cpu_limit::note(&measured);
-    table.steal = steal::of_groups(&measured);
+    table.facts = notes::shown(&[], &measured).rows;
     table
         .notes
         .insert(0, Text::parse(NOTE).then(trials::in_caption(&measured)));

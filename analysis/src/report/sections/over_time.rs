@@ -8,18 +8,19 @@ use telegraft_formats::systems::Promise;
 
 use super::results::failover::{self, election_timeout};
 use crate::groups::group::Group;
+use crate::groups::metric::Metric;
 use crate::input::cluster::LagSample;
 use crate::input::drawn_runs::median_trial;
 use crate::input::run::Run;
 use crate::lists::{distinct, present, text_if};
 use crate::plots::timeline::{Quantity, TimelinePlot};
 use crate::plots::{self, Colour, Heading, MAX_LINES};
-use crate::report::document::{Figure, Text};
+use crate::report::document::{Figure, OutputKind, Text};
 use crate::report::query::plot::seconds::{is_short, marks, series};
 use crate::report::wording::cells::{heading, run_name};
 use crate::report::wording::colours;
 use crate::report::wording::context::Context;
-use crate::report::wording::cpu_limit;
+use crate::report::wording::notes;
 
 /// The maximum number of runs that are plotted over time. Each has two plots.
 const MAX_RUNS_OVER_TIME: usize = 6;
@@ -149,9 +150,11 @@ fn timeline_figure(context: &Context<'_>, run: &Run, mut input: TimelinePlot) ->
     let plot = plots::timeline::draw(&input);
     let alone = Group::new(vec![run]);
     let has_latency = input.curves(Quantity::P99).max_points() > 0;
-    let note = cpu_limit::note(&[&alone]).filter(|_| has_latency);
-    let mut figure = Figure::from_annotated_plot(plot, caption, &context.doubts_of_run(run), note)
-        .with_set_up(context.figure_set_up(&[&alone]));
+    let shown = notes::shown(has_latency.then_some(Metric::P99).as_slice(), &[&alone]);
+    let notes = shown.notes(OutputKind::SectionPlot);
+    let mut figure =
+        Figure::from_annotated_plot(plot, caption, &context.doubts_of_run(run), &notes)
+            .with_set_up(context.figure_set_up(&[&alone]));
     // Only a system with metrics reports its leader in each second.
     if run.config().promises().has(Promise::Metrics)
         && run.positions.is_empty()

@@ -7,13 +7,14 @@ use telegraft_formats::results::Measurement;
 use telegraft_formats::results::cause::Cause;
 
 use super::context::Context;
-use super::phrases;
+use super::{notes, phrases};
 use crate::groups::causes::summarise;
 use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::input::run::Run;
-use crate::lists::{distinct, listed};
+use crate::lists::distinct;
 use crate::number::{count, spread};
+use crate::report::document::OutputKind;
 use crate::report::wording::phrases::some_of;
 
 /// A replica is far behind if it lacks as many entries as the run had operations in this time.
@@ -79,16 +80,9 @@ pub(crate) fn systems_with_delayed_ack(groups: &[&Group<'_>]) -> Vec<String> {
     distinct(waiting.map(|group| group.config().system.to_string()))
 }
 
-/// Returns a short caveat for a table of rates. The paper explains the wait with the response
-/// times.
-pub(crate) fn delayed_ack(groups: &[&Group<'_>]) -> Option<String> {
-    let systems = listed(systems_with_delayed_ack(groups), "and");
-    if systems.is_empty() {
-        return None;
-    }
-    Some(format!(
-        "Delayed ACKs with the HTTP server of {systems} may limit these results."
-    ))
+/// Returns the notes that are caveats of a table of rates.
+pub(crate) fn value_notes(groups: &[&Group<'_>]) -> Vec<String> {
+    notes::sentences(OutputKind::Caveats, &[], groups)
 }
 
 /// Returns the median of a measured column over the valid trials.

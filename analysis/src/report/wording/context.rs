@@ -7,7 +7,7 @@ use super::cells::{invalid_reason_in_words, is_excluded};
 use super::description::{Description, Scope};
 use super::phrases::main_op;
 use super::varied::{Distinctions, Varied, compared, is_from_suite_with_main_config, varied};
-use super::{caveats, cpu_limit, load, machine, steal, trials};
+use super::{caveats, load, machine, notes, trials};
 use crate::groups::findings::{Effect, effects};
 use crate::groups::group::{Group, groups};
 use crate::groups::id;
@@ -324,8 +324,7 @@ impl<'a> Context<'a> {
                 machine::describe(self.data, &runs),
             ),
             notes,
-            cpu_limit: cpu_limit::note_on_table(id, groups, columns),
-            steal: steal::of_groups(groups),
+            facts: notes::shown(&[], groups).rows,
             system_aliases: groups
                 .iter()
                 .filter_map(|group| group.system_alias())

@@ -12,7 +12,7 @@ use super::cells;
 use crate::groups::pairing::Change;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::Number;
-use crate::report::document::{Cell, Column, Doubt, MARK, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Doubt, MARK, OutputKind, Shown, Table, TableId, Text};
 use crate::stats::{self, Estimate, LogMean, any_is_significant};
 use strum::VariantArray;
 
@@ -87,6 +87,7 @@ pub(crate) struct Comparison {
     ratio: Ratio,
     /// The doubts on both points.
     pub(crate) doubts: Vec<Doubt>,
+    pub(crate) shown: Shown,
     /// Whether it only adds a point between the ends, the peak and the trough of its curve.
     is_intermediate: bool,
 }
@@ -194,6 +195,7 @@ impl Curve {
                 to: pair[1],
                 ratio: divide(from, pair[1])?,
                 doubts: Vec::new(),
+                shown: Shown::default(),
                 is_intermediate: false,
             })
         });
@@ -218,6 +220,7 @@ impl Curve {
                     to,
                     ratio,
                     doubts: Vec::new(),
+                    shown: Shown::default(),
                     is_intermediate: true,
                 });
             }
@@ -407,10 +410,12 @@ fn under_headings(mut table: Table, judged: &[(&Comparison, Verdict)]) -> Table 
 
 fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
     let mut table = Table::new(TableId::Effects, Text::plain(CAPTION), &COLUMNS);
+    table.output = OutputKind::Comparison;
     for (row, verdict) in rows {
         let curve = &row.curve;
         let [ratio, interval] = row.ratio.cells();
-        table.row(vec![
+        table.facts.extend_from_slice(&row.shown.rows);
+        table.showing(row.shown.clone()).row(vec![
             Cell::text(&curve.setting),
             row.change_cell(),
             Cell::text(&curve.label).only_if(!curve.label.is_empty()),

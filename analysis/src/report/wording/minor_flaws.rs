@@ -2,9 +2,9 @@
 
 use super::cells::ms;
 use super::phrases::some_of;
-use super::steal;
 use crate::input::run::{MinorFlaw, Run};
 use crate::number::sig3;
+use crate::report::document::{MIN_STEAL, steal_amount};
 
 /// Returns a warning for each kind of flaw among `runs`.
 pub(crate) fn warnings(runs: &[Run]) -> Vec<String> {
@@ -17,7 +17,7 @@ pub(crate) fn warnings(runs: &[Run]) -> Vec<String> {
     let lags_us = with(MinorFlaw::ScheduleLag).filter_map(|run| run.line().schedule_lag_p99_us);
     if let Some(longest_us) = lags_us.max() {
         let late: Vec<&Run> = with(MinorFlaw::ScheduleLag).collect();
-        let steal = steal::in_runs(&late).map_or(String::new(), |steal| format!(" {steal}."));
+        let steal = steal_sentence(&late).unwrap_or_default();
         warnings.push(format!(
             "In {}, the load generator's schedule lag was up to {} ms at p99.{steal} The results include such runs, and their latency includes the lag.",
             count(MinorFlaw::ScheduleLag),
@@ -31,4 +31,16 @@ pub(crate) fn warnings(runs: &[Run]) -> Vec<String> {
         ));
     }
     warnings
+}
+
+/// For example ` CPU steal was 8 to 9 % in 2 of these runs.`
+fn steal_sentence(runs: &[&Run]) -> Option<String> {
+    let fractions = runs.iter().filter_map(|run| run.config().machine_stolen);
+    let notable = fractions.filter(|fraction| *fraction >= MIN_STEAL);
+    let which = match (notable.clone().count(), runs.len()) {
+        (_, 1) => "this run".to_owned(),
+        (count, all) if count == all => "these runs".to_owned(),
+        (count, _) => format!("{count} of these runs"),
+    };
+    Some(format!(" {} in {which}.", steal_amount(notable)?))
 }

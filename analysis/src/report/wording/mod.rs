@@ -6,16 +6,14 @@
 //! | `phrases.rs`, `english.rs`, `trials.rs`, `audience.rs` | parts of sentences |
 //! | `description/` | what an output says about its experiment |
 //! | `load.rs` | offered rates, replays, think times and polls |
-//! | `cpu_limit.rs` | the note on latencies under a CPU limit |
-//! | `steal.rs` | the note on CPU steal beside tail latencies |
+//! | `notes.rs` | the facts behind the notes on values |
 //! | `searches.rs` | the names and the precision of the highest rates of `find-max` |
 //! | `machine.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | the test environment and its limits |
 //! | `cells.rs`, `audit.rs`, `units.rs` | cells of tables |
 //! | `consistency_verdict.rs` | the verdict on consistency |
 //! | `minor_flaws.rs` | the warnings on invalid runs that the results include |
 //! | `effects.rs` | the table of a sweep's effects |
-//! | `election_timeouts.rs` | the note beside compared outages |
-//! | `outages.rs`, `fault_times.rs` | outages, and the notes on our own waits in a duration |
+//! | `outages.rs` | outages |
 //! | `slo_misses.rs` | missed SLOs in words |
 //! | `colours.rs` | colours of plots |
 
@@ -26,22 +24,19 @@ pub(crate) mod cells;
 pub(crate) mod colours;
 pub(crate) mod consistency_verdict;
 pub(crate) mod context;
-pub(crate) mod cpu_limit;
 pub(crate) mod description;
 pub(crate) mod effects;
-pub(crate) mod election_timeouts;
 pub(crate) mod english;
-pub(crate) mod fault_times;
 pub(crate) mod hosts;
 pub(crate) mod load;
 pub(crate) mod machine;
 pub(crate) mod minor_flaws;
+pub(crate) mod notes;
 pub(crate) mod outages;
 pub(crate) mod phrases;
 pub(crate) mod searches;
 pub(crate) mod site;
 pub(crate) mod slo_misses;
-pub(crate) mod steal;
 pub(crate) mod trials;
 pub(crate) mod units;
 pub(crate) mod varied;

@@ -6,7 +6,7 @@ use super::cells::rounded;
 use crate::groups::faults::any_lost_quorum;
 use crate::groups::group::Group;
 use crate::input::faults::outlasts_election;
-use crate::number::{count, mean};
+use crate::number::mean;
 use crate::stats::{self, Estimate};
 
 pub(crate) fn trial_outages_ms(group: &Group<'_>) -> Vec<f64> {
@@ -55,10 +55,10 @@ pub(crate) fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
     })
 }
 
-/// Returns a further sentence if the clients' time limit may explain an outage. A killed replica
-/// closes its connections, so no client waits for it.
-pub(crate) fn retry_timeout_note(group: &Group<'_>) -> Option<String> {
-    if any_lost_quorum(group) {
+/// Returns the clients' timeout if it may explain an outage. A killed replica closes its
+/// connections, so no client waits for it.
+pub(super) fn explaining_timeout_ms(group: &Group<'_>) -> Option<u64> {
+    if !group.has_faults() || any_lost_quorum(group) {
         return None;
     }
     let limit = group.config().attempt_limit_ms?;
@@ -70,11 +70,5 @@ pub(crate) fn retry_timeout_note(group: &Group<'_>) -> Option<String> {
         .iter()
         .any(|ms| *ms >= 0.9 * limit as f64);
     let may_explain_outage = reaches_retry_timeout || early_leader_ms(group).is_some();
-    if !may_hang || !may_explain_outage {
-        return None;
-    }
-    Some(format!(
-        " Clients wait up to {} ms for an unresponsive replica, even after a new leader is elected.",
-        count(limit)
-    ))
+    (may_hang && may_explain_outage).then_some(limit)
 }

@@ -13,7 +13,7 @@ use crate::groups::group::Group;
 use crate::groups::pairing::{Change, Difference};
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{has_native_protocol, is_default, is_null_system};
-pub(crate) use crate::lists::capitalized;
+pub(crate) use crate::lists::{capitalized, some_of};
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if};
 use crate::number::{change_in_words, count, signed_percent, than_or_as};
 use crate::stats::MIN_TRIALS;
@@ -27,14 +27,6 @@ pub(crate) fn pluralize(number: usize, noun: &str) -> String {
     let ending = if noun.ends_with('s') { "es" } else { "s" };
     let plural = if number == 1 { "" } else { ending };
     format!("{} {noun}{plural}", count(number as u64))
-}
-
-/// For example `3 of 20 runs`, or `the only run`.
-pub(crate) fn some_of(some: usize, all: usize, noun: &str) -> String {
-    match (some, all) {
-        (1, 1) => format!("the only {noun}"),
-        _ => format!("{some} of {all} {noun}s"),
-    }
 }
 
 /// Returns the plural of an operation's name.

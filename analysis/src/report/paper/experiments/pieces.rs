@@ -207,7 +207,7 @@ fn lead_tables(report: &PartReport<'_>) -> Vec<Table> {
     if let Some(results) = &mut results {
         let groups = sweep::groups(context);
         results.caveats = caveats::sentences(context, &groups);
-        results.caveats.extend(caveats::delayed_ack(&groups));
+        results.caveats.extend(caveats::value_notes(&groups));
     }
     let mut tables = present([results]);
     let ids = [TableId::Saturation, TableId::Effects, TableId::Delivery];

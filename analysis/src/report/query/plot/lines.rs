@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use crate::lists::distinct;
 use crate::plots::MAX_SERIES;
+use crate::report::document::OutputKind;
 use crate::report::document::text::one_line;
 use crate::report::query::command::where_options;
 use crate::report::query::dataset::{
@@ -178,6 +179,9 @@ impl<'a> Lines<'a> {
         let shown = self.named_dimensions();
         let mut annotations = selection.annotate(metrics, &shown);
         annotations.set_up = selection.set_up(metrics, &shown);
+        annotations.value_notes = selection
+            .shown(&selection.rows, metrics, &shown)
+            .notes(OutputKind::Plot);
         annotations.legend_title = self.legend_title();
         for (nth, line) in self.rows.iter().enumerate() {
             let flags = selection.flags(line[0], metrics);

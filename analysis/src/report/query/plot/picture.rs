@@ -5,9 +5,9 @@ use serde_json::Value;
 
 use super::{PlotFormat, PlotLayout, Size};
 use crate::input::op::Op;
-use crate::lists::{join_non_empty, present, text_if};
+use crate::lists::{join_non_empty, text_if};
 use crate::plots::{Custom, Heading, MAX_EVENT_ROWS, PNG_SCALE, Plot, marked_label};
-use crate::report::document::{CpuLimitNote, Text, doubts};
+use crate::report::document::{Note, Text, doubts};
 use crate::report::query::dataset::{Annotations, SetUp};
 use crate::report::query::selection::Selection;
 use crate::report::query::{Output, QueryError};
@@ -26,7 +26,8 @@ pub(super) struct Picture<'a> {
     selection: String,
     /// The offered load, for a plot without the description. It follows the other notes.
     offered_load: Option<String>,
-    cpu_limit: Option<CpuLimitNote>,
+    /// The notes on values that have a line of their own. They come last.
+    footnotes: Vec<String>,
     legend_title: Option<String>,
     /// Explains the marks in a plot that has no room for its notes.
     short_note: Option<String>,
@@ -97,20 +98,28 @@ impl<'a> Picture<'a> {
         annotations: Annotations,
     ) -> Self {
         let mut messages = selection.warnings();
-        let notes = [doubts::notes(&annotations.doubts), annotations.notes].concat();
+        let mut notes = [doubts::notes(&annotations.doubts), annotations.notes].concat();
+        notes.extend(annotations.value_notes.iter().map(Note::text));
         messages.extend(notes.iter().map(Text::terminal));
         let mut set_up = annotations.set_up;
-        let has_description = !set_up.description.is_empty() || !annotations.precision.is_empty();
-        set_up.remarks.extend(annotations.precision);
-        messages.extend(set_up.cpu_limit.map(CpuLimitNote::sentence));
-        let essentials = annotations.essentials.join("; ");
+        let mut precision = annotations.precision;
+        if layout.size.is_some_and(Size::is_small) {
+            precision.truncate(1);
+        }
+        let has_description = !set_up.description.is_empty() || !precision.is_empty();
+        set_up.remarks.extend(precision);
+        let value_notes = annotations.value_notes.iter();
+        let footnotes = value_notes.clone().filter_map(Note::footnote).collect();
+        let in_subtitle = value_notes.filter(|note| note.footnote().is_none());
+        let phrases = in_subtitle.filter_map(|note| note.short.clone());
+        let essentials = join_non_empty(phrases.chain(annotations.essentials), "; ");
         let described_subtitles = if layout.subtitle.is_none() && has_description {
             described_subtitles(&set_up, annotations.operation.as_ref(), &essentials)
         } else {
             Vec::new()
         };
         let offered_load = set_up.description.offered_load(set_up.has_throughput);
-        let selection = selection.scope(annotations.operation);
+        let selection = selection.scope_in_words(annotations.operation);
         let described = set_up.description.essentials();
         let scope = join_non_empty([selection.clone(), described, essentials], "; ");
         let custom = Custom {
@@ -141,7 +150,7 @@ impl<'a> Picture<'a> {
             described_subtitles,
             selection,
             offered_load: (!offered_load.is_empty()).then_some(offered_load),
-            cpu_limit: set_up.cpu_limit,
+            footnotes,
             legend_title: annotations
                 .legend_title
                 .filter(|_| layout.legend.is_empty()),
@@ -196,9 +205,7 @@ impl<'a> Picture<'a> {
             legend_title: self.legend_title.clone(),
             ..self.custom.clone()
         };
-        custom
-            .notes
-            .extend(self.cpu_limit.map(CpuLimitNote::phrase));
+        custom.notes.extend_from_slice(&self.footnotes);
         for (nth, subtitle) in self.described_subtitles.iter().enumerate() {
             custom.subtitle.clone_from(subtitle);
             let plot = draw(&custom);
@@ -230,33 +237,27 @@ impl<'a> Picture<'a> {
             }
             plot = draw(&self.custom);
         }
-        let pauses = self.cpu_limit.map(CpuLimitNote::phrase);
         if self.layout.subtitle.is_some() {
             let offered = self.offered_load.iter();
             self.messages
                 .extend(offered.map(|load| format!("Load: {load}.")));
         }
-        let load_notes = present([self.offered_load.take(), pauses]);
-        if !load_notes.is_empty() {
+        let set_up_notes = [self.offered_load.as_slice(), &self.footnotes].concat();
+        if !set_up_notes.is_empty() {
             let other_notes = self.custom.notes.len();
-            self.custom.notes.extend(load_notes);
-            let with_load_notes = draw(&self.custom);
-            if self.lacks_room_for_notes(&with_load_notes) {
+            self.custom.notes.extend(set_up_notes);
+            let with_set_up_notes = draw(&self.custom);
+            if self.lacks_room_for_notes(&with_set_up_notes) {
                 let notes = self.custom.notes.split_off(other_notes).join("; ");
                 self.messages.push(format!(
-                    "--size leaves no room for the notes on the load. Put them into your caption: {notes}."
+                    "--size leaves no room for the notes on the set-up. Put them into your caption: {notes}."
                 ));
             } else {
-                plot = with_load_notes;
+                plot = with_set_up_notes;
             }
         }
-        if self.lacks_room_for_notes(&plot) && !self.custom.notes.is_empty() {
-            let notes = std::mem::take(&mut self.custom.notes).join("; ");
-            self.messages.push(format!(
-                "--size leaves no room for the notes. Put them into your caption: {notes}."
-            ));
-            self.custom.notes.extend(self.short_note.take());
-            plot = draw(&self.custom);
+        if self.lacks_room_for_notes(&plot) {
+            plot = self.draw_with_short_note(&draw).unwrap_or(plot);
         }
         if self.excess_percent(&plot).is_some() {
             self.custom.allows_flat_panels = true;
@@ -297,6 +298,25 @@ impl<'a> Picture<'a> {
             ));
         }
         Ok(plot)
+    }
+
+    /// Replaces the notes by the short one, unless they fit into the same rows of the legend.
+    fn draw_with_short_note(&mut self, draw: impl Fn(&Custom) -> Plot) -> Option<Plot> {
+        let short = Custom {
+            notes: self.short_note.take().into_iter().collect(),
+            ..self.custom.clone()
+        };
+        let plot = draw(&short);
+        let saves_room = plot.drawing.height < draw(&self.custom).drawing.height;
+        if !saves_room && !self.custom.is_crowded_by_notes() {
+            return None;
+        }
+        self.messages.push(format!(
+            "--size leaves no room for the notes. Put them into your caption: {}.",
+            self.custom.notes.join("; ")
+        ));
+        self.custom = short;
+        Some(plot)
     }
 
     /// Gives the labels of events as many rows as `--size` allows, but at least one.

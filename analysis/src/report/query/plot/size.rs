@@ -4,6 +4,10 @@ use std::str::FromStr;
 
 use crate::plots::{PIXELS_PER_CM, PNG_SCALE, WIDTH};
 
+/// A lower picture is small. One in pixels is laid out at least this high, so that its text does
+/// not crowd out the data.
+const MIN_HEIGHT: f64 = 380.0;
+
 /// The size of a picture: `8.5x6cm`, `5x3in` or `1600x900px`.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
@@ -19,6 +23,10 @@ pub struct Size {
 }
 
 impl Size {
+    pub(super) fn is_small(self) -> bool {
+        self.height.round() < MIN_HEIGHT
+    }
+
     /// Returns the attributes `width` and `height` of an SVG.
     pub(super) fn in_svg(self) -> [String; 2] {
         self.given
@@ -35,9 +43,6 @@ impl FromStr for Size {
         /// The bounds of each side. They leave room for the labels, and keep a PNG below 150 MB of
         /// memory.
         const RANGE_ERROR: &str = "each side must be from 4 to 40 cm, or from 200 to 6000 px";
-        /// A wide picture is laid out at least this high, so that its text does not crowd out the
-        /// data.
-        const MIN_HEIGHT: f64 = 380.0;
         let unit = ["cm", "in"].into_iter().find(|unit| text.ends_with(unit));
         let numbers = text.replace(unit.unwrap_or("px"), "");
         let (width, height) = numbers.split_once(['x', '×']).ok_or(SYNTAX_ERROR)?;

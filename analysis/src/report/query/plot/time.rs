@@ -12,7 +12,7 @@ use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, grouped_by_fit, join_non_empty, text_if};
 use crate::plots::timeline::{self, Axes, Quantity, SECONDS, Series, TimelinePlot};
 use crate::plots::{Colour, Mark, MarkKind};
-use crate::report::document::Text;
+use crate::report::document::{OutputKind, Text};
 use crate::report::query::dataset::{Dataset, MetricInfo, Row};
 use crate::report::query::results::TRIAL;
 use crate::report::query::selection::Selection;
@@ -86,7 +86,10 @@ pub(crate) fn draw(
     }
     // Invalid runs are drawn too, so the warnings on pooled latencies do not apply.
     let mut annotations = lines.annotate(&selection, &[]);
-    annotations.set_up = selection.set_up(&metrics, &lines.named_dimensions());
+    let named = lines.named_dimensions();
+    annotations.set_up = selection.set_up(&metrics, &named);
+    let shown = selection.shown(&selection.rows, &metrics, &named);
+    annotations.value_notes = shown.notes(OutputKind::Timeline);
     let panels = axes.panels.iter();
     let curves: Vec<_> = panels
         .map(|(quantity, _)| input.curves(*quantity))

@@ -62,13 +62,6 @@ impl Results<'_> {
             polls.extend(load::search_note(self.context, &groups));
         }
         notes.extend(polls.iter().map(Text::plain));
-        if differ_in(&groups, |run| run.machine_and_build) {
-            notes.push(Text::warning("The directories differ in machine or build."));
-        } else if has_runs && differ_in(&groups, |run| run.source) {
-            notes.push(Text::plain(
-                "The values come from several directories, so their trials are not paired.",
-            ));
-        }
         // A report has this warning at its top.
         if self.review.is_some() {
             notes.extend(trial_length_warning(&groups).map(Text::warning));
@@ -154,10 +147,6 @@ impl Results<'_> {
             .filter(|text| Some(text) != in_notes.as_ref())
             .collect()
     }
-}
-
-fn differ_in(groups: &[&Group<'_>], property: fn(&Run) -> usize) -> bool {
-    distinct(groups.iter().map(|group| property(group.runs[0]))).len() > 1
 }
 
 fn operation(groups: &[&Group<'_>]) -> Op {

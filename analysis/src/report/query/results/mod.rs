@@ -4,7 +4,6 @@ mod annotations;
 mod dimensions;
 mod entry;
 mod metrics;
-mod timing;
 
 pub(crate) use annotations::Review;
 use entry::Entry;
@@ -21,12 +20,11 @@ use crate::groups::pairing::difference;
 use crate::groups::withheld::Withheld;
 use crate::input::op::Op;
 use crate::input::run::Run;
-use crate::report::document::CpuLimitNote;
+use crate::report::document::RowFacts;
 use crate::report::wording::cells::ms;
 use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
-use crate::report::wording::fault_times::TimingNote;
-use crate::report::wording::{cpu_limit, election_timeouts, steal};
+use crate::report::wording::notes;
 use crate::stats::Estimate;
 
 pub(crate) const OP: &str = "op";
@@ -119,18 +117,15 @@ impl Dataset for Results<'_> {
         self.description(rows, scope)
     }
 
-    fn cpu_limit_note(&self, rows: &[Row]) -> Option<CpuLimitNote> {
-        let entries = rows.iter().map(|row| &self.entries[*row]);
-        let runs = entries.filter(|entry| entry.search.is_none());
-        cpu_limit::note(&runs.map(|entry| &*entry.group).collect::<Vec<_>>())
-    }
-
-    fn steal_by_trial(&self, row: Row) -> Vec<f64> {
+    fn facts(&self, row: Row, name: String) -> Option<RowFacts> {
         let entry = &self.entries[row];
+        let mut facts = notes::facts(&entry.group, name);
+        facts.is_single_run = self.split.by_trial;
         if entry.search.is_some() || !entry.depends_on_load(Metric::P99) {
-            return Vec::new();
+            facts.steal.clear();
         }
-        steal::by_trial(entry.group.included_runs.iter().copied())
+        facts.directory_and_pool.take_if(|_| entry.search.is_some());
+        Some(facts)
     }
 
     fn is_intended_overload(&self, row: Row, metric: &MetricInfo) -> bool {
@@ -200,16 +195,6 @@ impl Dataset for Results<'_> {
             changed.push(Setting::Rate);
         }
         are_comparable(&entry.group, &base.group, &changed)
-    }
-
-    fn election_timeouts(&self, rows: &[Row]) -> Option<String> {
-        let mut groups: Vec<_> = rows.iter().map(|row| &*self.entries[*row].group).collect();
-        groups.retain(|group| group.has_faults() || group.has_elections());
-        election_timeouts::phrase(&groups)
-    }
-
-    fn timing_notes(&self, rows: &[Row], metrics: &[MetricInfo]) -> Vec<TimingNote> {
-        timing::notes(self, rows, metrics)
     }
 
     fn is_null_system(&self, row: Row) -> bool {

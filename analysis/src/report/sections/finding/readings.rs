@@ -10,11 +10,12 @@ use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::input::run::Run;
-use crate::lists::{present, span};
+use crate::lists::span;
 use crate::number::sig3;
+use crate::report::document::OutputKind;
 use crate::report::sections::results::{failover, sweep};
 use crate::report::wording::context::Context;
-use crate::report::wording::{cpu_limit, election_timeouts, fault_times, phrases};
+use crate::report::wording::{notes, phrases};
 
 const SEVERAL_FAULTS: &str = "A trial with several faults counts with its longest time.";
 
@@ -63,10 +64,11 @@ pub(super) fn recovery(context: &Context<'_>) -> Option<Finding> {
         .iter()
         .map(|&group| (names::label(context, group), group));
     caveats.extend(failover::early_leaders(labelled));
-    with_outage.retain(|group| failover::is_outage(group));
-    let timeouts = election_timeouts::phrase(&with_outage);
-    caveats.extend(timeouts.map(|timeouts| phrases::capitalized(&timeouts) + "."));
-    caveats.extend(timing_notes(&quoted));
+    let measured: Vec<Metric> = by_metric
+        .iter()
+        .map(|readings| readings[0].metric)
+        .collect();
+    caveats.extend(notes::sentences(OutputKind::Finding, &measured, &quoted));
     Some(Finding {
         anchor: if by_metric[0][0].metric == Metric::JoinTime {
             "growth"
@@ -84,7 +86,11 @@ pub(super) fn load(context: &Context<'_>) -> Option<Finding> {
     let metrics = [Metric::AchievedPerS, Metric::P50];
     let selection = Selection::new(context, &measured_groups(context), &metrics)?;
     let mut caveats = selection.caveats(context);
-    caveats.extend(cpu_limit::note(&selection.quoted).map(|note| note.sentence()));
+    caveats.extend(notes::sentences(
+        OutputKind::Finding,
+        &metrics,
+        &selection.quoted,
+    ));
     Some(Finding {
         anchor: "speed",
         qualifiers: qualifiers(context, &selection.quoted, &[], &metrics),
@@ -165,16 +171,6 @@ fn unknown_outages(groups: &[&Group<'_>]) -> Option<String> {
     Some(format!(
         "{reason} The longest gap in writes was {range} ms."
     ))
-}
-
-/// Says what the benchmark's own waits add to the times, or take from them.
-fn timing_notes(groups: &[&Group<'_>]) -> Vec<String> {
-    let notes = present([
-        fault_times::client_timeout(groups),
-        fault_times::rare_writes(groups),
-        fault_times::old_join_pauses(groups),
-    ]);
-    notes.into_iter().map(|note| note.sentences).collect()
 }
 
 /// Describes the faults, unless they differ in a way that the labels name. The caveats say where they

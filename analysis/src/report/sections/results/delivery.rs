@@ -11,10 +11,9 @@ use crate::input::op::{SEND, delivery};
 use crate::input::run::{P50, P99, sum};
 use crate::lists::text_if;
 use crate::number::{count, sig3};
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
-use crate::report::wording::fault_times;
 use crate::report::wording::phrases::{NO_SIGNIFICANT_DIFFERENCE, insignificant_change};
 use crate::report::wording::varied::label_among;
 
@@ -26,7 +25,7 @@ message and online member, pooled over trials. *Undelivered*: still pending at t
 const COLUMNS: [Column; 7] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
-    Column::number("send_p50_ms", "send p50", "ms"),
+    Column::number("send_p50_ms", "send p50", "ms").of(Metric::P50),
     Column::number("deliveries", "deliveries", ""),
     Column::number("never", "undelivered", ""),
     Column::number("cluster_cpu_cores", "cluster CPU", "cores"),
@@ -140,14 +139,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let percentiles = &context.data.percentiles | &BTreeSet::from([P50, P99, 1000].map(Into::into));
     let percentile_columns = percentiles.iter().map(|percentile| Column {
         header: Column::percentile("", *percentile).header,
+        is_delivery: true,
         ..Column::percentile("seen ", *percentile)
     });
     let mut columns = COLUMNS.to_vec();
     columns.splice(2..2, percentile_columns);
     let mut table = context.table(TableId::Delivery, CAPTION, &groups, &columns);
-    table
-        .notes
-        .extend(fault_times::listener_timeout(context, &groups).map(Text::from));
     let op = delivery();
     for group in groups {
         let times = group.latencies(&op, "");
@@ -172,7 +169,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::number(group.mean_cores(|run| run.cpu_time(Replicas::All))),
             cells::trials(group),
         ]);
-        table.row(row);
+        table.about(&[group]).row(row);
     }
     table
 }

@@ -8,6 +8,7 @@ use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
 use crate::groups::id::in_macro;
 use crate::groups::key::Key;
+use crate::groups::metric::Metric;
 use crate::input::run::Run;
 use crate::lists::{distinct, text_if};
 use crate::number::{Number, all_digits, count, mean, sig3};
@@ -32,11 +33,11 @@ const TRIALS_CAPTION: &str =
 const COLUMNS: [Column; 13] = [
     Column::text("election_timeout", "timeout"),
     Column::number("elections", "elections", ""),
-    Column::number("p50_ms", "p50", "ms"),
-    Column::number("p99_ms", "p99", "ms"),
-    Column::number("mean_ms", "mean", "ms"),
+    Column::number("p50_ms", "p50", "ms").of(Metric::ElectionTime),
+    Column::number("p99_ms", "p99", "ms").of(Metric::ElectionTime),
+    Column::number("mean_ms", "mean", "ms").of(Metric::ElectionTime),
     Column::interval("mean_trials_ms", "min–max", "ms"),
-    Column::number("max_ms", "max", "ms"),
+    Column::number("max_ms", "max", "ms").of(Metric::ElectionTime),
     Column::number("terms", "terms", ""),
     Column::number("first_write_p50_ms", "first write", "ms"),
     Column::number("unended", "no winner", ""),
@@ -364,7 +365,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let election_times_ms = elections.election_times_ms();
         let mut polling_errors = elections.times(|row| row.uncertainty_ms);
         polling_errors.retain(|ms| ms.is_finite());
-        table.row(vec![
+        table.about(&[elections.group]).row(vec![
             Cell::text(&elections.label).with_doubts(cells::election_doubts(elections.group)),
             Cell::count(election_times_ms.len() as u64),
             time(percentile(&election_times_ms, 50)),

@@ -11,17 +11,15 @@ use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, present, span, text_if};
 use crate::number::{Number, sig3, spread};
-use crate::report::document::{Cell, Column, Role, Table, TableId, Text, are_unknown};
+use crate::report::document::{Cell, Column, OutputKind, Role, Table, TableId, Text, are_unknown};
 use crate::report::sections::finding::names;
 use crate::report::wording::cells::{self, estimate, rounded};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
-pub(crate) use crate::report::wording::outages::{
-    early_leader_ms, outage_ms, retry_timeout_note, unrecovered_trials,
-};
+use crate::report::wording::notes;
+pub(crate) use crate::report::wording::outages::{early_leader_ms, outage_ms, unrecovered_trials};
 use crate::report::wording::outages::{mean_of, trial_outages_ms};
 use crate::report::wording::phrases::{self, ended_with_load, replicas};
 use crate::report::wording::varied::label_among;
-use crate::report::wording::{election_timeouts, fault_times};
 use crate::stats::{self, Estimate};
 
 const CAPTION: &str =
@@ -57,9 +55,9 @@ const TIMEOUTS_CAPTION: &str = " *Retry timeout*: how long a client waits for a 
 const COLUMNS: [Column; 13] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
-    Column::number("failover_ms", "mean", "ms"),
+    Column::number("failover_ms", "mean", "ms").of(Metric::Outage),
     Column::confidence_interval("failover_95_ms", "ms"),
-    Column::interval("failover_trials_ms", "min–max", "ms"),
+    Column::interval("failover_trials_ms", "min–max", "ms").of(Metric::Outage),
     Column::interval("election_timeout_ms", "election timeout", "ms").with_role(Role::Condition),
     Column::number("attempt_limit_ms", "retry timeout", "ms").with_role(Role::Condition),
     Column::text("trials", "trials"),
@@ -67,7 +65,7 @@ const COLUMNS: [Column; 13] = [
     Column::number("new_leader_ms", "new leader", "ms"),
     Column::number("gap_before_fault_ms", "gap before fault", "ms"),
     Column::number("outages", "outages", ""),
-    Column::number("catch_up_ms", "catch-up", "ms"),
+    Column::number("catch_up_ms", "catch-up", "ms").of(Metric::CatchUp),
 ];
 
 fn trial_gaps_ms(group: &Group<'_>) -> Vec<f64> {
@@ -200,9 +198,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     ]
     .concat();
     let mut table = context.table(TableId::Failover, &caption, &groups, &COLUMNS);
-    table
-        .notes
-        .extend(fault_times::rare_writes(&groups).map(Text::from));
     for &group in &groups {
         let trial_outages_ms = trial_outages_ms(group);
         let [mut mean, interval] = estimate(outage_ms(group));
@@ -214,7 +209,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             unrecovered = Cell::count(count as u64);
         }
         let [catch_up, _] = cells::measurement(&group.measure(ALL, Metric::CatchUp));
-        table.row(vec![
+        table.about(&[group]).row(vec![
             Cell::text(&group.config().workload),
             cells::system(group),
             mean,
@@ -323,7 +318,7 @@ pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
             " (the mean of each trial's longest outage)"
         ),
         new_leader_note(group),
-        fault_times::rare_writes_remark(&[group])
+        value_notes(&[group])
     ))
 }
 
@@ -391,7 +386,7 @@ fn sentences(context: &Context<'_>, sets: &[Vec<&Group<'_>>]) -> Option<String> 
             [group] => sentence(context, group),
             groups => Some(comparison_sentence(context, groups, sets.len() == 1)),
         };
-        let outages = outages.map(|text| text + &fault_times::rare_writes_remark(&known));
+        let outages = outages.map(|text| text + &value_notes(&known));
         outages.into_iter().chain(gaps_sentence(&unknown, &all))
     });
     texts.reduce(|text, next| format!("{text} {next}"))
@@ -474,11 +469,6 @@ fn comparison_sentence(
         let mut notes = Vec::new();
         if only_systems_differ {
             text += &format!(" with {}", group.config().system);
-            // Only the first range is named, so that the sentence fits into a terminal.
-            let name = text_if(std::ptr::eq(*group, first), "election timeout ");
-            if let Some([min, max]) = election_timeout_ms(group.config()) {
-                notes.push(format!("{name}{min}–{max} ms"));
-            }
         } else {
             notes.push(label_among(group, groups));
         }
@@ -502,15 +492,19 @@ fn comparison_sentence(
         (true, true) => "mean of each trial's longest write outage",
     };
     let text = format!("After {fault}, the {name} was {times}");
-    let wait = groups.iter().find_map(|group| retry_timeout_note(group));
-    let text = if only_systems_differ {
-        with_load(context, &text, first)
-    } else {
-        let range = trial_range_note(groups).filter(|_| has_means);
-        let timeouts = election_timeouts::note(groups);
-        present([Some(text + "."), range, timeouts]).join(" ")
-    };
-    text + &wait.unwrap_or_default()
+    if only_systems_differ {
+        return with_load(context, &text, first);
+    }
+    let range = trial_range_note(groups).filter(|_| has_means);
+    present([Some(text + "."), range]).join(" ")
+}
+
+/// Returns the notes on the groups' outages, each after a space.
+fn value_notes(groups: &[&Group<'_>]) -> String {
+    let mut groups = groups.to_vec();
+    groups.retain(|group| is_outage(group));
+    let notes = notes::sentences(OutputKind::Answer, &[Metric::Outage], &groups);
+    text_if(!notes.is_empty(), " ") + &notes.join(" ")
 }
 
 /// Gives the shortest and the longest outage of any trial, unless one is only a lower bound.
@@ -535,18 +529,6 @@ pub(crate) fn early_leaders<'g>(
     (!times.is_empty()).then(|| format!("A new leader was detected after {times}."))
 }
 
-/// Says what the clients' waits add to the outages of two compared configurations. Each side has a
-/// phrase that follows "with".
-pub(super) fn client_wait_notes(sides: [(&str, &Group<'_>); 2]) -> String {
-    let leaders = early_leaders(sides.map(|(name, group)| (name.to_owned(), group)));
-    let waits = sides
-        .iter()
-        .filter_map(|(_, group)| retry_timeout_note(group));
-    leaders.unwrap_or_default()
-        + &distinct(waits).concat()
-        + &fault_times::rare_writes_remark(&sides.map(|(_, group)| group))
-}
-
 /// Returns the sentences that qualify a group's outage, each after a space.
 fn explanation(group: &Group<'_>) -> String {
     let outages = trials_with_outage(group);
@@ -555,9 +537,7 @@ fn explanation(group: &Group<'_>) -> String {
         " In {} of {trials} trials, writes continued as before the fault.",
         trials - outages
     );
-    text_if(outages < trials, continued)
-        + &new_leader_note(group)
-        + &retry_timeout_note(group).unwrap_or_default()
+    text_if(outages < trials, continued) + &new_leader_note(group)
 }
 
 fn new_leader_note(group: &Group<'_>) -> String {

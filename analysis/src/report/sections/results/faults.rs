@@ -8,16 +8,18 @@ use telegraft_formats::workload::units::duration_text;
 use super::failover::{self, election_timeout_ms, with_faults};
 use crate::groups::faults::has_unknown_outage;
 use crate::groups::group::Group;
+use crate::groups::metric::Metric;
 use crate::input::faults::{FaultPlan, Outage, RunFault};
 use crate::input::phases::{Cut, Phase};
 use crate::input::positions::CatchUp;
 use crate::input::run::{P50, P99, Run};
 use crate::lists::{counted, grouped_by, text_if};
 use crate::number::{Number, mean};
-use crate::report::document::{Cell, Column, ColumnKind, Role, Table, TableId, Text, explanations};
+use crate::report::document::{
+    Cell, Column, ColumnKind, OutputKind, Role, Table, TableId, Text, explanations,
+};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
-use crate::report::wording::fault_times;
 use crate::report::wording::phrases::capitalized;
 use crate::stats::{self, Responses};
 
@@ -51,12 +53,12 @@ const FAULT_COLUMNS: [Column; 11] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::text("fault", "fault"),
-    Column::number("outage_ms", "outage", "ms"),
+    Column::number("outage_ms", "outage", "ms").of(Metric::Outage),
     Column::confidence_interval("outage_95_ms", "ms").page_only(),
-    Column::interval("outage_trials_ms", "min–max", "ms"),
+    Column::interval("outage_trials_ms", "min–max", "ms").of(Metric::Outage),
     Column::number("gap_ms", "longest gap", "ms"),
     Column::number("new_leader_ms", "new leader", "ms"),
-    Column::number("catch_up_ms", "catch-up", "ms"),
+    Column::number("catch_up_ms", "catch-up", "ms").of(Metric::CatchUp),
     Column::interval("election_timeout_ms", "election timeout", "ms").with_role(Role::Condition),
     Column::text("trials", "trials").page_only(),
 ];
@@ -76,8 +78,8 @@ const PHASE_COLUMNS: [Column; 9] = [
     Column::number("length_s", "length", "s").with_role(Role::Condition),
     Column::number("ops_per_s", "ops/s", ""),
     Column::confidence_interval("ops_per_s_95", ""),
-    Column::number("p50_ms", "p50", "ms"),
-    Column::number("p99_ms", "p99", "ms"),
+    Column::P50,
+    Column::P99,
     Column::text("trials", "trials").page_only(),
 ];
 
@@ -93,17 +95,14 @@ struct FaultTrial<'r> {
 /// Outage, election and catch-up of each fault.
 pub(crate) fn faults_table(context: &Context<'_>) -> Table {
     let groups = with_faults(context).concat();
-    let mut rows = Vec::new();
+    let mut table = context.table(TableId::Faults, "", &groups, &FAULT_COLUMNS);
     for group in &groups {
-        let faults = grouped_by(fault_trials(group), |trial| trial.name.clone());
-        rows.extend(faults.iter().map(|trials| fault_row(group, trials)));
+        for trials in grouped_by(fault_trials(group), |trial| trial.name.clone()) {
+            table.about(&[group]).row(fault_row(group, &trials));
+        }
     }
-    let caption = faults_caption(&rows);
-    let mut table = context.table(TableId::Faults, &caption, &groups, &FAULT_COLUMNS);
+    table.caption = Text::parse(&faults_caption(&table.rows)).then(table.caption);
     table
-        .notes
-        .extend(fault_times::rare_writes(&groups).map(Text::from));
-    Table { rows, ..table }
 }
 
 fn faults_caption(rows: &[Vec<Cell>]) -> String {
@@ -197,7 +196,7 @@ pub(crate) fn phases_table(context: &Context<'_>) -> Table {
     for &group in &groups {
         let phases = group.included_runs.iter().flat_map(|run| &run.phases);
         for trials in grouped_by(phases, |phase| phase.planned_start_ms) {
-            table.row(phase_row(group, &trials));
+            table.about(&[group]).row(phase_row(group, &trials));
         }
     }
     // An open loop works off its backlog, so its throughput alone hides even a long outage.
@@ -272,9 +271,8 @@ pub(crate) fn for_terminal(context: &Context<'_>) -> Option<Vec<Table>> {
     if has_unknown_outage(group) {
         faults.notes.push(Text::plain(failover::UNKNOWN_OUTAGE));
     }
-    if let Some(note) = failover::retry_timeout_note(group) {
-        faults.notes.push(Text::plain(note).trim_start());
-    }
+    // No table of a terminal has the clients' timeout.
+    faults.output = OutputKind::Comparison;
     phases.notes.retain(|note| !faults.notes.contains(note));
     phases.notes.push(Text::plain(WHOLE_SECONDS));
     if group.is_open() {

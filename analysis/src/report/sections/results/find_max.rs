@@ -9,17 +9,18 @@ use telegraft_formats::workload::Slo;
 
 use super::capacity::{Capacities, rate_doubts};
 use crate::groups::group::pooled;
+use crate::groups::metric::Metric;
 use crate::groups::search::Capacity;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{P50, P99, P999};
 use crate::lists::{join_non_empty, text_if};
 use crate::number::Number;
 use crate::plots::search;
-use crate::report::document::{Cell, Column, Doubt, Figure, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Doubt, Figure, OutputKind, Table, TableId, Text};
 use crate::report::wording::cells::{self, heading, latency_in_plot, numbered};
 use crate::report::wording::context::Context;
-use crate::report::wording::cpu_limit;
 use crate::report::wording::load::search_note;
+use crate::report::wording::notes;
 
 const CAPTION: &str = "\
 Each probe offers one rate; percentiles cover all operations. An invalid probe is inconclusive: it missed the SLO, but the \
@@ -170,8 +171,8 @@ fn figure(context: &Context<'_>, nth: usize, name: &str, capacity: &Capacity<'_>
         all_doubts.extend(doubts(context, capacity, probe));
     }
     let plot = search::draw(&heading, &probes);
-    let note = cpu_limit::note(&groups);
-    Figure::from_annotated_plot(plot, &caption, &all_doubts, note)
+    let notes = notes::shown(&[Metric::P99], &groups).notes(OutputKind::SectionPlot);
+    Figure::from_annotated_plot(plot, &caption, &all_doubts, &notes)
         .with_set_up(context.figure_set_up(&groups))
         .with_note(Text::plain(failures))
 }

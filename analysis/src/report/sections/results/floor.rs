@@ -178,9 +178,9 @@ fn table_of(
         Column::text("system", "system"),
         Column::text("clients", "clients"),
         Column::number("floor_ms", "lower bound", "ms"),
-        Column::number("p50_ms", "send p50", "ms"),
-        Column::number("ratio", "ratio", ""),
-        Column::number("above_ms", "difference", "ms"),
+        Column::number("p50_ms", "send p50", "ms").of(Metric::P50),
+        Column::number("ratio", "ratio", "").of(Metric::P50),
+        Column::number("above_ms", "difference", "ms").of(Metric::P50),
     ];
     let groups: Vec<&Group<'_>> = measured.iter().map(|(group, _)| *group).collect();
     let mut caption = CAPTION.to_owned();
@@ -200,7 +200,7 @@ fn table_of(
         let needs_mark = unreliable.contains(&group.directory()) && !name.is_marked();
         let clients = group.config().clients;
         let p50_ms = p50_ms(group);
-        table.row(vec![
+        table.about(&[group]).row(vec![
             Cell::text(&group.config().workload),
             name.marked_if(needs_mark),
             Cell::text(clients.to_string()).only_if(clients != AS_NEEDED),

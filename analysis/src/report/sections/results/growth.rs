@@ -7,6 +7,7 @@ use strum::IntoEnumIterator as _;
 use telegraft_formats::results::{EventKind, LatencyUs, PositionRow};
 
 use crate::groups::group::Group;
+use crate::groups::metric::Metric;
 use crate::input::faults::maintenance::{Phase, Task, phases};
 use crate::input::op::SEND;
 use crate::input::run::Run;
@@ -15,7 +16,6 @@ use crate::number::{count, sig3, spread};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
-use crate::report::wording::fault_times;
 
 const CAPTION: &str = "\
 Send latency during maintenance tasks, in the first included trial. Medians are over the 1 s windows in which only that task ran, so a task under 1 s has none. Their ratios are \
@@ -28,11 +28,11 @@ fn columns() -> [Column; 10] {
         Column::text("meanwhile", "task").labelled(&[("no additional work", "none")]),
         Column::number("entries", "log entries", ""),
         Column::number("took_s", "duration", "s"),
-        Column::number("p50_ms", "median per-second p50", "ms"),
-        Column::number("p99_ms", "median per-second p99", "ms"),
-        Column::number("p99_ratio", "median p99 ratio", "×"),
-        Column::number("p50_ratio", "median p50 ratio", "×"),
-        Column::number("worst_p99_ms", "max per-second p99", "ms"),
+        Column::number("p50_ms", "median per-second p50", "ms").of(Metric::P50),
+        Column::number("p99_ms", "median per-second p99", "ms").of(Metric::P99),
+        Column::number("p99_ratio", "median p99 ratio", "×").of(Metric::P99),
+        Column::number("p50_ratio", "median p50 ratio", "×").of(Metric::P50),
+        Column::number("worst_p99_ms", "max per-second p99", "ms").of(Metric::P99),
     ]
 }
 
@@ -148,10 +148,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let shown: Vec<Group<'_>> = all.iter().map(|(_, run)| Group::new(vec![run])).collect();
     let groups: Vec<&Group<'_>> = shown.iter().collect();
     let mut table = context.table(TableId::Growth, CAPTION, &groups, &columns());
-    table
-        .notes
-        .extend(fault_times::old_join_pauses(&groups).map(Text::from));
-    for (group, run) in all {
+    for ((group, run), trial) in all.into_iter().zip(groups) {
         let without_task = measure_phase(run, None);
         for task in [None].into_iter().chain(Task::iter().map(Some)) {
             let Some(result) = measure_phase(run, task) else {
@@ -162,7 +159,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             } else {
                 None
             };
-            table.row(vec![
+            let shown = durations::shown(task, trial);
+            table.showing(shown).row(vec![
                 Cell::text(&group.config().workload),
                 cells::system(group),
                 Cell::text(task.map_or("no additional work".to_owned(), |task| task.to_string())),

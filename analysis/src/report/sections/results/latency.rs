@@ -12,11 +12,11 @@ use crate::input::op::ALL;
 use crate::input::run::{P50, P90, P99, P999, Run};
 use crate::lists::{listed, text_if};
 use crate::number::sig3;
-use crate::report::document::{Cell, Column, Table, TableId, Text, doubts};
+use crate::report::document::{Cell, Column, OutputKind, Table, TableId, Text, doubts};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::{Context, keep_first_directory};
-use crate::report::wording::cpu_limit;
 use crate::report::wording::load::offered_rate;
+use crate::report::wording::notes;
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
 use crate::stats::{self, Estimate};
 
@@ -110,7 +110,7 @@ fn percentile_table(
                 None if has_results => Cell::text("none").marked(),
                 None => Cell::Unknown,
             });
-            table.row(cells);
+            table.about(&[group]).row(cells);
         }
     }
     table
@@ -142,7 +142,7 @@ pub(crate) fn intervals(context: &Context<'_>) -> Table {
                 cells.extend(cells::measurement(&group.measure(op, metric)));
             }
             cells.push(cells::trials(group));
-            table.row(cells);
+            table.about(&[group]).row(cells);
         }
     }
     table.without_empty_columns()
@@ -191,7 +191,9 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
                         .map(|latencies| cells::pooled(latencies.as_deref(), *percentile)),
                 );
             }
-            table.row([cells::names(group, op), values].concat());
+            table
+                .about(&[group])
+                .row([cells::names(group, op), values].concat());
         }
     }
     table
@@ -252,7 +254,11 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let load = conditions(context, group, &group.config().workload)?;
     let mut sentences = vec![format!("{} ({load}).", times.join(", "))];
     sentences.extend(pool_wait_caveat(context));
-    sentences.extend(cpu_limit::note(&[group]).map(|note| note.sentence()));
+    sentences.extend(notes::sentences(
+        OutputKind::Answer,
+        &[Metric::P99],
+        &[group],
+    ));
     Some(sentences.join(" "))
 }
 

@@ -381,9 +381,9 @@ pub(crate) fn table_with(context: &Context<'_>, spell_site: fn(&str) -> String) 
         Column::text("clients", "clients"),
         Column::text("entry", "connect to"),
         Column::number("floor_ms", "lower bound", "ms"),
-        Column::number("p50_ms", "p50", "ms"),
-        Column::number("above_ms", "above bound", "ms"),
-        Column::number("slowest_ms", "slowest replica", "ms"),
+        Column::P50,
+        Column::number("above_ms", "above bound", "ms").of(Metric::P50),
+        Column::number("slowest_ms", "slowest replica", "ms").of(Metric::P50),
     ];
     let rows = rows(context);
     let pairs = rows.iter().flat_map(|row| row.places.pairs());
@@ -413,7 +413,7 @@ pub(crate) fn table_with(context: &Context<'_>, spell_site: fn(&str) -> String) 
             .places
             .clients()
             .map(|site| format!(" in {}", spell_site(site)));
-        table.row(vec![
+        table.about(&[row.group]).row(vec![
             Cell::text(row.operation()),
             Cell::text(id).with_doubts(doubts(&[row.group])),
             Cell::text(row.replica(row.places.leader(), spell_site)),

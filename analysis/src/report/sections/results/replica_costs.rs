@@ -13,7 +13,7 @@ use crate::number::{sig3, signed_percent};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
-use crate::report::wording::cpu_limit;
+use crate::report::wording::notes;
 use crate::report::wording::phrases::{ACROSS_DIRECTORIES, main_op, pluralize};
 
 const CAPTION: &str = "Throughput, or p50 latency for open loops.";
@@ -64,8 +64,8 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
     let mut table = context.table(TableId::ReplicaCosts, CAPTION, &rows.concat(), &columns);
     table.notes.extend(lost_quorum_note(&rows.concat()));
     let mut with_latency = rows.concat();
-    with_latency.retain(|group| cpu_limit::affects(group.load_metric()));
-    table.cpu_limit = table.cpu_limit.or(cpu_limit::note(&with_latency));
+    with_latency.retain(|group| group.is_open());
+    table.facts = notes::shown(&[], &with_latency).rows;
     let mut method_notes = String::new();
     let mut spans_directories = false;
     let mut has_ranges = false;
@@ -96,7 +96,7 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
         let values = sizes.iter().map(cell);
         let mut row = vec![Cell::text(&name)];
         row.extend(values.map(|value| value.unwrap_or(Cell::Unknown)));
-        table.row(row);
+        table.showing(notes::shown(&[metric], &groups)).row(row);
         for same_trials in compared_values.chunk_by(|(trials, _), (next, _)| trials == next) {
             let (trials, _) = &same_trials[0];
             let values = listed(same_trials.iter().map(|(_, values)| values), "and");

@@ -30,9 +30,11 @@ const COLUMNS: [Column; 4] = [
 pub(crate) const RATIO_COLUMNS: [Column; 9] = [
     Column::number("ops_per_s_ratio", "throughput ratio", ""),
     Column::confidence_interval("ops_per_s_ratio_95", ""),
-    Column::number("p50_ratio", "p50 ratio", "").file_only(),
+    Column::number("p50_ratio", "p50 ratio", "")
+        .of(Metric::P50)
+        .file_only(),
     Column::confidence_interval("p50_ratio_95", "").file_only(),
-    Column::number("p99_ratio", "p99 ratio", ""),
+    Column::number("p99_ratio", "p99 ratio", "").of(Metric::P99),
     Column::confidence_interval("p99_ratio_95", ""),
     Column::text("ops_per_s_ratio_from", "throughput ratio computed from").page_only(),
     Column::text("p50_ratio_from", "p50 ratio computed from").file_only(),
@@ -64,7 +66,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             if ratios.iter().all(|ratio| *ratio == Cell::Unknown) {
                 continue;
             }
-            table.row([cells::names(group, op), vec![cells::system(base)], ratios].concat());
+            table
+                .about(&[group, base])
+                .row([cells::names(group, op), vec![cells::system(base)], ratios].concat());
         }
     }
     table.without_empty_columns()

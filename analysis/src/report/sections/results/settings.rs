@@ -112,7 +112,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             let mut cells = cells::names(pair.base, op);
             cells.push(Cell::text(&pair.id).with_doubts(cells::doubts(&[pair.group])));
             cells.extend(ratio_cells(pair.group, pair.base, op));
-            table.row(cells);
+            table.about(&[pair.group, pair.base]).row(cells);
         }
     }
     table.without_empty_columns()
@@ -140,8 +140,8 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
         Column::text("targets", "targets"),
         Column::number("typical_per_s", "throughput", "ops/s"),
         Column::confidence_interval("typical_95_per_s", "ops/s"),
-        Column::number("p50_ms", "p50", "ms"),
-        Column::number("p99_ms", "p99", "ms"),
+        Column::P50,
+        Column::P99,
         Column::text("trials", "trials"),
     ];
     let groups = with_read_modes(context);
@@ -156,7 +156,7 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
             let pooled = group.latencies(op, "");
             lacks_histograms |= pooled.as_ref().is_some_and(|pooled| pooled.left_out > 0);
             let percentile = |per_mille| cells::pooled(pooled.as_deref(), per_mille);
-            table.row(vec![
+            table.about(&[group]).row(vec![
                 Cell::text(&row.workload),
                 Cell::text(op),
                 cells::system(group),

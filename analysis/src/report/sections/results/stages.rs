@@ -3,6 +3,7 @@
 use telegraft_formats::results::{EventKind, StageRow};
 
 use crate::groups::group::Group;
+use crate::groups::metric::Metric;
 use crate::groups::stalls::LOG_WRITE;
 use crate::input::op::ALL;
 use crate::input::run::{Run, hits_leader, known_us};
@@ -20,11 +21,11 @@ replication, and can end after the commit. *Commit p99*: range over trials, esti
 const COLUMNS: [Column; 7] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
-    Column::number("queue_mean_ms", "queue", "ms"),
-    Column::number("commit_mean_ms", "commit", "ms"),
-    Column::number("log_write_mean_ms", "leader's log write", "ms"),
-    Column::number("apply_mean_ms", "apply", "ms"),
-    Column::interval("commit_p99_ms", "commit p99", "ms"),
+    Column::number("queue_mean_ms", "queue", "ms").of(Metric::Mean),
+    Column::number("commit_mean_ms", "commit", "ms").of(Metric::Mean),
+    Column::number("log_write_mean_ms", "leader's log write", "ms").of(Metric::Mean),
+    Column::number("apply_mean_ms", "apply", "ms").of(Metric::Mean),
+    Column::interval("commit_p99_ms", "commit p99", "ms").of(Metric::P99),
 ];
 
 /// Returns the mean times of a group's valid trials.
@@ -126,7 +127,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     for group in groups {
         let means = means(group);
         let p99 = group.per_trial(commit_p99_ms);
-        table.row(vec![
+        table.about(&[group]).row(vec![
             Cell::text(&group.config().workload),
             cells::system(group),
             Cell::number(means.queue_ms),

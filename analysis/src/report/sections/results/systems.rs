@@ -190,8 +190,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         Column::text("system", "system"),
         Column::number("ops_per_s", "ops/s", ""),
         Column::confidence_interval("ops_per_s_95", ""),
-        Column::number("p50_ms", "p50", "ms"),
-        Column::number("p99_ms", "p99", "ms"),
+        Column::P50,
+        Column::P99,
         Column::text("synced", "durable"),
         Column::text("not_used_here", "guarantees not used"),
         Column::number("ops_per_s_ratio", "ratio", ""),
@@ -221,7 +221,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         if group.is_open() {
             table.fixed_rate_rows.push(table.rows.len());
         }
-        table.row(vec![
+        table.about(&[group]).row(vec![
             Cell::text(&row.workload),
             cells::system(group),
             rate,

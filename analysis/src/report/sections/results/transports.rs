@@ -24,8 +24,8 @@ const COLUMNS: [Column; 10] = [
     Column::confidence_interval("ops_per_s_95", "ops/s"),
     Column::number("ceiling_per_s", "ceiling", "ops/s"),
     Column::number("of_ceiling_percent", "of ceiling", "%"),
-    Column::number("p50_ms", "p50", "ms"),
-    Column::number("p99_ms", "p99", "ms"),
+    Column::P50,
+    Column::P99,
     Column::text("of_ceiling_from", "computed from").page_only(),
 ];
 
@@ -72,7 +72,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let ceiling_doubts = cells::doubts(null.as_slice());
         let share = ratio_to_ceiling(group, op, context);
         let pooled = group.latencies(op, "");
-        table.row(vec![
+        table.about(&[group]).row(vec![
             Cell::text(&row.workload).with_doubts(cells::doubts(&[group])),
             Cell::text(Setting::Transport.amount(row)),
             Cell::text(row.replicas.to_string()),

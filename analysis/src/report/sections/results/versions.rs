@@ -21,6 +21,7 @@ use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, estimate_in_plot, heading};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, excluded_runs_note};
 use crate::report::wording::description::Scope;
+use crate::report::wording::notes;
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
 use crate::report::wording::{caveats, trials};
 use crate::stats;
@@ -256,7 +257,7 @@ impl<'c, 'a> Versions<'c, 'a> {
         let whole: Vec<_> = self.pairs.iter().flat_map(|pair| pair.all_trials).collect();
         let mut sentences = doubts::sentences(&cells::doubts(&whole));
         sentences.extend(caveats::sentences(self.context, &self.groups()));
-        sentences.extend(caveats::delayed_ack(&self.groups()));
+        sentences.extend(caveats::value_notes(&self.groups()));
         let build = &self.context.source(&self.pairs[0].after).environment;
         if let Some(build) = build
             && build.profile != "release"
@@ -343,7 +344,8 @@ impl<'c, 'a> Versions<'c, 'a> {
                         ratio.with_doubts(cells::doubts(&pair.all_trials)),
                         interval,
                     ];
-                    table.row([&names[..], &values].concat());
+                    let shown = notes::shown(&[metric], &[&pair.before, &pair.after]);
+                    table.showing(shown).row([&names[..], &values].concat());
                 }
             }
         }

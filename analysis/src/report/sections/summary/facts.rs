@@ -14,6 +14,7 @@ use crate::input::op::ALL;
 use crate::input::run::P99;
 use crate::input::system::has_system_file;
 use crate::lists::{distinct, grouped_by, text_if};
+use crate::report::document::{Note, NoteKind, OutputKind};
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::results::latency::count_with_late_generator;
 use crate::report::sections::results::speed::ratio_to_ceiling;
@@ -22,7 +23,7 @@ use crate::report::sections::results::{elections, replicas, stress, sweep};
 use crate::report::sections::{disturbed, own_program, warnings};
 use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
-use crate::report::wording::{cpu_limit, phrases, steal, trials};
+use crate::report::wording::{notes, phrases, trials};
 use crate::stats::MIN_TRIALS;
 
 /// What a fact is about.
@@ -99,8 +100,11 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     let hints = own_program::hints(context);
     let reused = own_program::preheat_s(context)
         .map(|seconds| format!("reused within a trial, after a warm-up of {seconds} s; runs with faults or elections used fresh, cold clusters"));
-    let pauses = cpu_limit::note(&groups).map(|_| CPU_LIMIT.to_owned());
-    let tail = [generator_delay(&groups), steal_note(context)];
+    let notes = value_notes(context);
+    let note = |kind| notes.iter().find(|note| note.kind == kind);
+    let pauses = note(NoteKind::CpuLimit).map(|_| CPU_LIMIT.to_owned());
+    let steal = note(NoteKind::Steal).map(|note| note.long.clone());
+    let tail = [generator_delay(&groups), steal];
     let all = [
         (Label::Load, description(context, &groups, columns)),
         (Label::CpuLimit, pauses),
@@ -216,17 +220,16 @@ fn ceiling(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     Some(format!("{CEILING}{paired}"))
 }
 
-/// Returns the note on CPU steal, if the summary's table shows a tail latency.
-pub(super) fn steal_note(context: &Context<'_>) -> Option<String> {
-    let shown = context.data.percentiles_or(&[P99]);
-    if !shown.into_iter().map(Metric::Response).any(steal::affects) {
-        return None;
-    }
-    if context.is_sweep() {
-        steal::of_groups(&sweep::groups(context))
+/// Returns the notes on the latencies of the summary's main table.
+pub(super) fn value_notes(context: &Context<'_>) -> Vec<Note> {
+    let percentiles = context.data.percentiles_or(&[P99]).into_iter();
+    let metrics: Vec<Metric> = percentiles.map(Metric::Response).collect();
+    let groups = if context.is_sweep() {
+        sweep::groups(context)
     } else {
-        steal::of_groups(&groups(context))
-    }
+        groups(context)
+    };
+    notes::shown(&metrics, &groups).notes(OutputKind::SectionTable)
 }
 
 fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {

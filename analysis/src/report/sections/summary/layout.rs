@@ -3,7 +3,7 @@
 
 use self::ColumnFilter::{AllBut, Only};
 use super::Summary;
-use super::facts::{Fact, Label, facts, steal_note};
+use super::facts::{Fact, facts, value_notes};
 use crate::lists::distinct;
 use crate::report::document::{Column, ColumnKind, Document, Table, TableId, Text};
 use crate::report::sections::answers::Question::{
@@ -137,16 +137,17 @@ impl Layout {
                 ));
             }
         }
-        // The facts describe the experiment, so the tables need not repeat that.
+        // The facts describe the experiment, so the tables need not repeat that. Nor do they
+        // repeat a note.
         let facts = facts(context, &summary.rows);
-        let has_cpu_limit = facts.iter().any(|fact| fact.label == Label::CpuLimit);
-        let has_steal = steal_note(context).is_some();
+        let mut stated: Vec<_> = value_notes(context).iter().map(|note| note.kind).collect();
         for table in results.iter_mut().chain(&mut tables) {
             table.set_up.clear();
+            let notes = table.value_notes();
+            table.fix_value_notes(|note| !stated.contains(&note.kind));
+            stated.extend(notes.iter().map(|note| note.kind));
             count_equal_faults(context, table);
             *table = table.for_readers();
-            table.cpu_limit = table.cpu_limit.filter(|_| !has_cpu_limit);
-            table.steal.take_if(|_| has_steal);
         }
         Layout {
             warnings_below: warnings::under_table(context, Audience::User).len(),

@@ -26,6 +26,7 @@ use super::answers::{Answer, Question};
 use super::{topics, warnings};
 use crate::report::document::{Table, Text};
 use crate::report::wording::context::Context;
+use crate::report::wording::notes::shown;
 
 /// The answer of a report in short: a verdict, a table, and one sentence for each question.
 ///
@@ -62,8 +63,10 @@ impl Summary {
     }
 
     /// Returns the rows as a table.
-    pub(crate) fn table(&self) -> Table {
+    pub(crate) fn table(&self, context: &Context<'_>) -> Table {
+        let shown = groups(context).into_iter().map(|one| shown(&[], &[one]));
         Table {
+            shown_by_row: shown.enumerate().collect(),
             caption: Text::plain(self.notes.join(" ")),
             ..rows::table(&self.rows)
         }

@@ -10,6 +10,7 @@ use crate::groups::distortion::Distortion;
 use crate::groups::faults::any_lifted_during_outage;
 use crate::groups::group::{Group, ceiling, pooled};
 use crate::groups::id;
+use crate::groups::metric::Metric;
 use crate::input::op::delivery;
 use crate::input::run::{P50, P99};
 use crate::input::system::system_and_replicas_label;
@@ -372,7 +373,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
     let names = settings.map(|column| column.setting.names());
     columns.extend(names.map(|names| Column::text(names.key, names.head)));
     columns.extend([
-        Column::number("seen_p50_ms", "delivery p50", "ms"),
+        Column::number("seen_p50_ms", "delivery p50", "ms").of(Metric::DeliveryLatency),
         Column::number("ops_per_s", "ops/s", ""),
         Column::confidence_interval("ops_per_s_95", ""),
         Column::number("of_ceiling_percent", "of ceiling", "%"),

@@ -60,19 +60,19 @@ const COLUMNS: [Column; 17] = [
     Column::number("refusals_per_s", "rejections", "1/s"),
     Column::number("heartbeat_ms", "heartbeat", "ms"),
     Column::number("elections", "elections", ""),
-    Column::number("p99_ms", "p99", "ms"),
+    Column::P99,
     Column::number("lag_entries", "lag", ""),
     Column::number("syncs_per_s", "fsyncs", "1/s"),
     Column::interval("ops_per_s_95", "throughput 95 % CI", "ops/s"),
     Column::interval("heartbeat_95_ms", "heartbeat 95 % CI", "ms"),
-    Column::interval("p99_95_ms", "p99 95 % CI", "ms"),
+    Column::interval("p99_95_ms", "p99 95 % CI", "ms").of(Metric::P99),
 ];
 
 const PAPER_COLUMNS: [Column; 11] = [
     Column::text("settings", "settings"),
     Column::number("ops_per_s", "throughput", "ops/s"),
     Column::confidence_interval("ops_per_s_95", "ops/s"),
-    Column::number("p99_ms", "p99", "ms"),
+    Column::P99,
     Column::confidence_interval("p99_95_ms", "ms"),
     Column::number("heartbeat_ms", "heartbeat", "ms"),
     Column::confidence_interval("heartbeat_95_ms", "ms"),
@@ -218,7 +218,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let id_cell = |text: String| Cell::Text(text).only_if(!is_one_experiment);
         let [[rate, rate_ci], [p99, p99_ci], [heartbeat, heartbeat_ci]] = estimates(group);
         let max_lag = group.per_trial(lag).into_iter().max();
-        table.row(vec![
+        table.about(&[group]).row(vec![
             id_cell(format!("{}{}", row.workload, group.label)),
             id_cell(row.replicas.to_string()),
             match row.clients {
@@ -273,7 +273,7 @@ pub(crate) fn paper_table(context: &Context<'_>) -> Table {
             [BATCH, REJECTIONS, FSYNCS, COMMIT]
                 .map(|metric| Cell::number(value_over_trials(group, metric))),
         );
-        table.row(row);
+        table.about(&[group]).row(row);
     }
     table
 }

@@ -5,14 +5,15 @@ use telegraft_formats::workload::Targets;
 
 use super::{p99_ratio, runs_with_new_replicas};
 use crate::groups::group::Group;
+use crate::groups::metric::Metric;
 use crate::input::faults::maintenance::{Task, Took};
 use crate::lists::text_if;
 use crate::number::{Number, sig3, spread};
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, OutputKind, Shown, Table, TableId, Text};
 use crate::report::sections::results::faults::{BOUNDS_CAPTION, in_all, mean_cell};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
-use crate::report::wording::fault_times;
+use crate::report::wording::notes;
 
 const CAPTION: &str = "\
 A new replica has joined once it is a voter. A task that ran several times in a trial counts with its longest time.";
@@ -27,7 +28,7 @@ const COLUMNS: [Column; 7] = [
     Column::text("task", "task"),
     Column::number("duration_s", "mean", "s"),
     Column::interval("duration_trials_s", "min–max", "s"),
-    Column::number("p99_ratio", "p99 ratio", "×"),
+    Column::number("p99_ratio", "p99 ratio", "×").of(Metric::P99),
     Column::text("trials", "trials").page_only(),
 ];
 
@@ -45,7 +46,7 @@ pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 /// The duration of each task of each configuration.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = groups(context);
-    let mut rows = Vec::new();
+    let mut table = context.table(TableId::Maintenance, "", &groups, &COLUMNS);
     let mut has_ratios = false;
     let mut has_bounds = false;
     for group in &groups {
@@ -59,7 +60,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             let ratios = spread(in_all(&group.included_runs, |run| p99_ratio(run, task)));
             has_ratios |= ratios.is_some();
             has_bounds |= is_unended;
-            rows.push(vec![
+            table.showing(shown(Some(task), group)).row(vec![
                 Cell::text(&group.config().workload),
                 cells::system(group),
                 Cell::text(task.to_string()),
@@ -73,12 +74,15 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let caption = CAPTION.to_owned()
         + &text_if(has_ratios, RATIO_CAPTION)
         + &text_if(has_bounds, BOUNDS_CAPTION);
-    let mut table = context.table(TableId::Maintenance, &caption, &groups, &COLUMNS);
-    table
-        .notes
-        .extend(fault_times::old_join_pauses(&groups).map(Text::from));
+    table.caption = Text::parse(&caption).then(table.caption);
     table.notes.extend(idle_replicas_note(&groups));
-    Table { rows, ..table }
+    table
+}
+
+/// Declares the row of a task. Only the duration of a join is a metric.
+pub(super) fn shown(task: Option<Task>, group: &Group<'_>) -> Shown {
+    let is_join = matches!(task, Some(Task::Join | Task::Replace));
+    notes::shown(is_join.then_some(Metric::JoinTime).as_slice(), &[group])
 }
 
 /// Says that the clients keep their replicas, if they are spread over a cluster that grows.
@@ -110,6 +114,14 @@ pub(super) fn longest(groups: &[&Group<'_>], tasks: &[Task]) -> Option<String> {
 /// Says how long a new replica needed to become a voter, if any joined.
 pub(crate) fn join_sentence(groups: &[&Group<'_>]) -> Option<String> {
     let time = longest(groups, &[Task::Join, Task::Replace])?;
-    let remark = fault_times::old_join_remark(groups);
-    Some(format!("A new replica {time} to join.{remark}"))
+    let runs = groups.iter().flat_map(|group| &group.included_runs);
+    let joins = runs.filter_map(|run| Some((run.join_time()?.seconds, *run)));
+    let (_, run) = joins.max_by(|a, b| a.0.total_cmp(&b.0))?;
+    let mut sentences = vec![format!("A new replica {time} to join.")];
+    sentences.extend(notes::sentences(
+        OutputKind::Answer,
+        &[Metric::JoinTime],
+        &[&Group::new(vec![run])],
+    ));
+    Some(sentences.join(" "))
 }

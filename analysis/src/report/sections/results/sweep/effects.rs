@@ -15,14 +15,13 @@ use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::mean;
-use crate::report::document::{CpuLimitNote, Table, TableId, Text};
+use crate::report::document::{Shown, Table, TableId};
 use crate::report::query::{Results, TableLayout, View};
 use crate::report::sections::finding::Finding;
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
-use crate::report::wording::cpu_limit;
 use crate::report::wording::effects::{self, Comparison, Curve, Ratio};
-use crate::report::wording::election_timeouts;
+use crate::report::wording::notes;
 use crate::stats::NOISE;
 
 /// A comparison, with the configurations on both sides.
@@ -31,22 +30,6 @@ pub(super) struct Effect<'c> {
     pub(super) metric: Metric,
     pub(super) baseline: &'c Group<'c>,
     pub(super) changed: &'c Group<'c>,
-}
-
-impl<'c> Effect<'c> {
-    /// Returns the note on a latency under a CPU limit, if the effect needs it.
-    fn cpu_limit_note(&self) -> Option<CpuLimitNote> {
-        cpu_limit::note(&[self.baseline, self.changed]).filter(|_| cpu_limit::affects(self.metric))
-    }
-
-    /// Returns both sides, if their election timeouts affect the metric.
-    pub(super) fn sides_with_elections(&self) -> Vec<&'c Group<'c>> {
-        if election_timeouts::affect(self.metric) {
-            vec![self.baseline, self.changed]
-        } else {
-            Vec::new()
-        }
-    }
 }
 
 /// Returns the effects of a setting. Of several systems, the one that the user named first is the
@@ -129,6 +112,12 @@ pub(super) fn curve_effects<'c>(
         comparison.doubts = match metric {
             Metric::ElectionTime => sides.map(cells::election_doubts).concat(),
             _ => cells::doubts(&sides),
+        };
+        comparison.shown = Shown {
+            metrics: vec![metric],
+            rows: sides
+                .map(|side| notes::facts(side, label(context, &[side], None)))
+                .into(),
         };
         Effect {
             comparison,
@@ -228,13 +217,6 @@ pub(crate) fn short_table(context: &Context<'_>) -> Table {
         table.remove_column(at);
         table.columns[at].header = comparisons[0].curve.setting.clone().into();
     }
-    let with_elections: Vec<_> = all_effects(context)
-        .iter()
-        .flat_map(Effect::sides_with_elections)
-        .collect();
-    table
-        .notes
-        .extend(election_timeouts::note(&with_elections).map(Text::plain));
     table
 }
 
@@ -244,8 +226,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut commands = Vec::new();
     let mut comparisons = Vec::new();
     let mut in_files = Vec::new();
-    let mut with_elections = Vec::new();
-    let mut notes = Vec::new();
     for setting in context.varied.iter().map(|varied| varied.setting) {
         let effects = setting_effects(context, setting);
         let baseline = |effect: &Effect<'_>| Results::spelled(effect.baseline, setting);
@@ -257,8 +237,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             let relative = view.relative_to(setting.name(), &baseline(same_baseline[0]));
             commands.push(relative.table_command(&layout));
         }
-        with_elections.extend(effects.iter().flat_map(Effect::sides_with_elections));
-        notes.extend(effects.iter().filter_map(Effect::cpu_limit_note));
         let shown: Vec<Comparison> = effects
             .into_iter()
             .map(|effect| effect.comparison)
@@ -274,10 +252,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     }
     let mut table = effects::table_after(&in_files, &comparisons);
     table.command = commands.join("\n");
-    table.cpu_limit = notes.pop();
-    table
-        .notes
-        .extend(election_timeouts::note(&with_elections).map(Text::plain));
     table
 }
 

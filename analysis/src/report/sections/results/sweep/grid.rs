@@ -14,7 +14,6 @@ use crate::lists::{distinct, grouped_by_fit, grouped_by_key_and_fit};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
-use crate::report::wording::cpu_limit;
 use crate::report::wording::varied::{Varied, phrase};
 
 /// Returns the main metric of a sweep over several keys. The setting with the fewest values has the
@@ -62,7 +61,7 @@ pub(crate) fn table<'c>(context: &'c Context<'c>) -> Option<Table> {
             .replace([' ', '/', '–'], "_");
         let key = format!("{}_at_{}_{id}", metric.key(), setting.names().key);
         let header = phrase(Key::Of(setting), same_value[0]);
-        columns.push(Column::owned_number(key, header, ""));
+        columns.push(Column::owned_number(key, header, "").of(metric));
     }
     let mut table = context.table(
         TableId::Sweep,
@@ -72,9 +71,6 @@ pub(crate) fn table<'c>(context: &'c Context<'c>) -> Option<Table> {
     );
     let title = format!("Grid of {} ({})", metric.header(), metric.unit());
     table.own_title = Some(title);
-    if cpu_limit::affects(metric) {
-        table.cpu_limit = cpu_limit::note(&groups);
-    }
     let fixed_values = |group: &&'c Group<'c>| FixedValues::of(group, &[setting]);
     let rows = grouped_by_key_and_fit(groups, fixed_values, |row, group| {
         // A row's first cells name its variant.
@@ -93,7 +89,7 @@ pub(crate) fn table<'c>(context: &'c Context<'c>) -> Option<Table> {
             let [cell, _] = cells::measurement(&group.measure(ALL, metric));
             Some(cells::marked_for(cell, group))
         });
-        table.row(
+        table.about(&row).row(
             ids.chain(results)
                 .map(|cell| cell.unwrap_or(Cell::Unknown))
                 .collect(),

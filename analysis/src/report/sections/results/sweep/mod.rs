@@ -161,12 +161,6 @@ fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
         }
         notes.push(Text::plain(note + "."));
     }
-    if let Some(note) = groups
-        .iter()
-        .find_map(|group| failover::retry_timeout_note(group))
-    {
-        notes.push(Text::plain(note).trim_start());
-    }
     notes
 }
 

@@ -13,13 +13,13 @@ use crate::groups::pairing::share_directory;
 use crate::input::op::ALL;
 use crate::lists::{capitalized, distinct, grouped_by, join_non_empty};
 use crate::lists::{listed, present, text_if, up_to};
-use crate::report::document::doubts;
+use crate::report::document::{OutputKind, doubts};
 use crate::report::sections::finding::{Content, Extreme, Finding, Reading, Step};
 use crate::report::sections::finding::{MAX_NAMED, MAX_READINGS, marks, names, qualifiers};
 use crate::report::wording::context::{Context, keep_first_directory};
 use crate::report::wording::effects::change::MetricChange;
 use crate::report::wording::effects::{self, Comparison, Verdict};
-use crate::report::wording::{cells, cpu_limit, election_timeouts, steal};
+use crate::report::wording::{cells, notes};
 use crate::stats::Better;
 
 /// A finding has the p99 latency if that grows this many times as much as the p50.
@@ -88,10 +88,6 @@ pub(crate) fn end_to_end(context: &Context<'_>, setting: Setting) -> Option<Find
     step.saturation = effects.saturation(curve);
     let mut finding = effects.finding(step, &compared, &further);
     finding.caveats.extend(uncovered(context, setting, curve));
-    if tail.is_some() {
-        let steal = steal::of_groups(&ends);
-        finding.caveats.extend(steal.map(|note| note + "."));
-    }
     Some(finding)
 }
 
@@ -365,22 +361,21 @@ impl<'c> Effects<'c> {
     fn finding(&self, step: Step, compared: &[&Effect<'c>], further: &[&'c Group<'c>]) -> Finding {
         let leading = compared[0];
         let quoted = [&[leading.baseline, leading.changed], further].concat();
-        let [from, to] = &step.sides;
-        let waits = failover::client_wait_notes([(from, leading.baseline), (to, leading.changed)]);
-        let mut caveats = vec![text_if(leading.metric == Metric::Outage, waits.trim())];
+        let mut caveats = Vec::new();
+        if leading.metric == Metric::Outage {
+            let sides = [leading.baseline, leading.changed];
+            caveats.extend(failover::early_leaders(
+                step.sides.clone().into_iter().zip(sides),
+            ));
+        }
         if leading.metric == Metric::ElectionTime {
             let doubts = quoted.iter().copied().flat_map(cells::election_doubts);
             caveats.extend(doubts::sentences(&doubts.collect::<Vec<_>>()));
         } else {
             caveats.extend(marks(self.context, &quoted));
         }
-        if compared
-            .iter()
-            .any(|effect| cpu_limit::affects(effect.metric))
-        {
-            caveats.extend(cpu_limit::note(&quoted).map(|note| note.sentence()));
-        }
-        caveats.extend(election_timeouts::note(&leading.sides_with_elections()));
+        let metrics: Vec<Metric> = compared.iter().map(|effect| effect.metric).collect();
+        caveats.extend(notes::sentences(OutputKind::Finding, &metrics, &quoted));
         let mut named = vec![self.setting];
         if self.setting == Setting::SlowSyncTime {
             // The name of its value has the role of the slow replica.
