@@ -343,23 +343,38 @@ async fn a_rate_from_too_few_samples_for_the_slo_is_marked() {
     // The probe has 50 sends: enough for a p95, but not for a p99.
     let bound = Some(Duration::from_secs(60));
     for (slo_p95, slo_p99) in [(bound, None), (None, bound)] {
+        let (json, text) = search_that_finds_50_per_s(&url, slo_p95, slo_p99).await;
+        assert_eq!(json["too_few_samples"], slo_p99.is_some(), "{text}");
+        let mark = "of send, and a p99 needs 100. Use a longer --duration";
+        assert_eq!(text.contains(mark), slo_p99.is_some(), "{text}");
+    }
+}
+
+/// Returns the JSON and the text of a search whose first probe, of 1 s at 50 ops/s, has passed. A
+/// busy machine may make that probe invalid, so the search is repeated.
+async fn search_that_finds_50_per_s(
+    url: &str,
+    slo_p95: Option<Duration>,
+    slo_p99: Option<Duration>,
+) -> (serde_json::Value, String) {
+    const ATTEMPTS: usize = 10;
+    let mut text = String::new();
+    for _ in 0..ATTEMPTS {
         let dir = TempDir::new().unwrap();
         let job = Job {
             max_per_s: Some(50.0),
             slo_p95,
             slo_p99,
-            ..job(&dir, WORKLOAD, &url, Duration::from_secs(1))
+            ..job(&dir, WORKLOAD, url, Duration::from_secs(1))
         };
         let outcome = run(job, pending()).await.unwrap();
-        let text = outcome.text();
+        text = outcome.text();
         let json: serde_json::Value = serde_json::from_str(&outcome.json()).unwrap();
-        // A busy machine may fail the first probe, which leaves too few samples for any SLO.
-        if slo_p99.is_some() || json["max_rate_per_s"] == 50.0 {
-            assert_eq!(json["too_few_samples"], slo_p99.is_some(), "{text}");
-            let mark = "of send, and a p99 needs 100. Use a longer --duration";
-            assert_eq!(text.contains(mark), slo_p99.is_some(), "{text}");
+        if json["max_rate_per_s"] == 50.0 {
+            return (json, text);
         }
     }
+    panic!("the first probe failed in {ATTEMPTS} searches. The last one said:\n{text}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -211,11 +211,11 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         // Release the process, or its exit status would fail the cluster's stop.
         cluster.kill(*id).await?;
     }
+    for id in cluster.removed_voters_at_start() {
+        say!("{}", removed_voter_advice(*id, &running, args));
+    }
     if !cluster.retired_at_start().is_empty() {
-        say!(
-            "{}",
-            addition_advice(cluster.retired_at_start(), &running, args)
-        );
+        say!("{}", retirement_notice(&cluster, &running, args));
     }
     if let Some(page) = &page {
         say!("Page: {}", page.address());
@@ -264,15 +264,32 @@ fn replacement_advice(id: u64, running: &[Replica], args: &Args) -> String {
     )
 }
 
-/// Names the `retired` replicas, and says how to add new ones.
-fn addition_advice(retired: &[u64], running: &[Replica], args: &Args) -> String {
-    let ids: Vec<String> = retired.iter().map(u64::to_string).collect();
-    let command = admin_command("add", running, args);
+/// Says how to replace a founder that an earlier cluster has removed.
+fn removed_voter_advice(id: u64, running: &[Replica], args: &Args) -> String {
+    let command = admin_command(&format!("replace {id}"), running, args);
     format!(
-        "These replicas are not members any more, and will not be started again: {}. Their files stay as they are. For each new \
-         replica, run in another terminal:\n  {command}",
-        ids.join(", ")
+        "⚠ Replica {id} is a voter again, but never starts: it was removed earlier, and no id is used twice. It counts as a \
+         failed replica until you replace it. To do so, run in another terminal:\n  {command}"
     )
+}
+
+/// Names the replicas that the start has retired, and says how to add new ones.
+fn retirement_notice(cluster: &LocalCluster, running: &[Replica], args: &Args) -> String {
+    let ids: Vec<String> = cluster
+        .retired_at_start()
+        .iter()
+        .map(u64::to_string)
+        .collect();
+    let notice = format!(
+        "These replicas are not members any more, and will not be started again: {}. Their files stay as they are.",
+        ids.join(", ")
+    );
+    // Beside a voter that never starts, a new one would only enlarge the majority.
+    if !cluster.removed_voters_at_start().is_empty() {
+        return notice;
+    }
+    let command = admin_command("add", running, args);
+    format!("{notice} For each new replica, run in another terminal:\n  {command}")
 }
 
 /// Returns an `admin` command for the `running` replicas. Its default target may be a replica that does not run.

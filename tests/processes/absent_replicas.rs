@@ -1,5 +1,6 @@
 //! Tests restarts of `telegraft cluster --data-dir` after replicas have lost their data.
 
+mod by_hand;
 mod restores;
 
 use std::fs::{self, File};

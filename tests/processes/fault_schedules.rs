@@ -1,18 +1,19 @@
 //! Schedules that change the members or lose the quorum, on real replicas. The truth comes from the
 //! clients' samples and the polled positions.
 
+use std::fs;
 use std::path::Path;
 
 use telegraft_formats::results::{EventKind, EventRow, FaultRow, PositionRow, ReplicaRole, Row};
 use tempfile::TempDir;
 
 use crate::fault_metrics::run_in;
-use crate::harness::slot;
+use crate::harness::{all_slots, slot};
 use crate::hosts::{hosts_file, start};
 use crate::runs::{Results, due, file, path_in};
 
 /// Replaces all three replicas, and then kills a follower, which can only be a new one. Each
-/// replacement must end before the next fault, so none waits for a disk that other tests keep busy.
+/// replacement must end before the next fault, so it waits for no disk, and no other cluster may run.
 const REPLACE_ALL: &str = "--fault at=200ms,action=replace,to=follower \
     --fault at=3s,action=replace,to=follower --fault at=6s,action=replace,to=leader \
     --fault at=11s,action=kill,to=follower --warmup 200ms --duration 12s --durability none";
@@ -50,7 +51,7 @@ fn assert_clients_followed(results: &Results) {
 #[tokio::test]
 #[ignore = "slow: CI runs it"]
 async fn clients_and_listeners_follow_a_cluster_whose_replicas_are_all_replaced() {
-    let _slot = slot().await;
+    let _slots = all_slots().await;
     for targets in ["leader", "any"] {
         let dir = TempDir::new().expect("a directory");
         file(dir.path(), "listening.toml", LISTENING);
@@ -66,7 +67,7 @@ async fn clients_and_listeners_follow_a_cluster_whose_replicas_are_all_replaced(
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: CI runs it"]
 async fn a_second_generator_follows_the_new_replicas_too() {
-    let _slot = slot().await;
+    let _slots = all_slots().await;
     let dir = TempDir::new().expect("a directory");
     let generators =
         "[[host]]\nname = 'g1'\ngenerator = true\n[[host]]\nname = 'g2'\ngenerator = true\n";
@@ -115,18 +116,19 @@ async fn when_idle_an_almost_empty_log_joins_without_our_pauses() {
 #[tokio::test]
 async fn a_fault_after_the_loss_of_the_quorum_names_that_cause() {
     let _slot = slot().await;
-    // The third fault comes before the leader steps down, or after that.
-    for third in ["400ms", "2s"] {
+    // The third fault comes before the leader steps down, or after that. The first two come while
+    // the first leader is known, so that none depends on an election.
+    for (third, duration) in [("100ms", "1s"), ("2s", "3s")] {
         let dir = TempDir::new().expect("a directory");
         let bench = format!(
-            "bench send-only --clients 2 --election-timeout 300ms-600ms --warmup 0s --duration 2100ms \
-             --fault at=200ms,action=kill,to=follower --fault at=400ms,action=kill,to=follower \
+            "bench send-only --clients 2 --durability none --warmup 0s --duration {duration} \
+             --fault at=100ms,action=kill,to=follower --fault at=100ms,action=kill,to=follower \
              --fault at={third},action=kill,to=follower"
         );
         let explained = run_in(dir.path(), &format!("{bench} --explain")).await;
         explained
             .exits_with(0)
-            .says(&["from 400ms on, the faults leave the cluster of 3 replicas without a quorum"]);
+            .says(&["from 100ms on, the faults leave the cluster of 3 replicas without a quorum"]);
         let ended = run_in(dir.path(), &format!("{bench} --out results")).await;
         let ended = ended.exits_with(1).says(&[
             "the earlier faults left no quorum",
@@ -159,6 +161,30 @@ async fn overlapping_replacements_that_lose_the_quorum_are_told_to_leave_more_ti
     );
     let ended = run_in(dir.path(), &bench).await.exits_with(1);
     ended.says(&["left no quorum", "more time between a `replace`"]);
+}
+
+#[tokio::test]
+async fn replacements_that_lose_the_quorum_for_good_get_a_remedy_and_no_advice_to_repeat() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    // The round trips keep the first join from ending before the second kill.
+    let replacements = "--fault at=200ms,action=replace,to=follower ".repeat(2);
+    let bench = format!(
+        "bench send-only --rate 50 --rtt 100ms --warmup 0s --duration 500ms {replacements}"
+    );
+    let remedy = "more time between a `replace`";
+    let explained = run_in(dir.path(), &format!("{bench} --explain")).await;
+    explained.exits_with(0).says(&["without a quorum", remedy]);
+    for command in [&format!("{bench} --out results"), "bench --resume results"] {
+        let ended = run_in(dir.path(), command).await.exits_with(1);
+        let ended = ended.says(&["the replacements left no quorum"]);
+        let report = fs::read_to_string(dir.path().join("results/report.md")).expect("a report");
+        assert!(report.contains("Use more --replicas"), "{report}");
+        for text in [&ended.stderr, &report] {
+            assert!(!text.contains("--repeat-unaudited"), "{text}");
+            assert!(!text.contains("must stay up"), "{text}");
+        }
+    }
 }
 
 #[tokio::test]

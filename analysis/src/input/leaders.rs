@@ -7,6 +7,16 @@ use telegraft_formats::results::{EventKind, EventRow, Measurement, PositionRow, 
 use super::run::{Run, hits_leader};
 
 impl Run {
+    /// Drops the event that earlier versions wrote when they first saw the leader, after failed
+    /// scrapes. Only in term 1 is it certain that no leader came before. A stress run has no such
+    /// event, and may test a program that counts its terms from 0.
+    pub(super) fn drop_first_sight_of_leader(&mut self) {
+        if !self.is_stress() {
+            self.events
+                .retain(|event| event.event != EventKind::Leader || event.detail != "term 1");
+        }
+    }
+
     /// Adds the elections that `positions.csv` shows to the events. `events.csv` has them up to a
     /// second late, and only for a system with metrics.
     pub(super) fn add_polled_leaders(&mut self) {

@@ -126,6 +126,7 @@ impl Directory {
             run.events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
             run.positions.sort_by_key(|position| position.at_ms);
             self.problems.extend(run.drop_incomplete_positions());
+            run.drop_first_sight_of_leader();
             run.add_polled_leaders();
             run.refine_new_leader_time();
         }

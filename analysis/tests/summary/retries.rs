@@ -41,6 +41,20 @@ fn retries_are_named_with_the_responses_and_the_remedy() {
 }
 
 #[test]
+fn the_first_sight_of_a_leader_is_no_election_and_explains_no_retries() {
+    fn write_leader_event(dir: &Path, term: u64) {
+        let header = "schema_version,run_id,at_s,event,replica,detail";
+        let events = format!("{header}\n1,variant-0-t1,0.2,leader,1,term {term}\n");
+        fs::write(dir.join("events.csv"), events).unwrap();
+    }
+    let first_sight = warnings(|_| {}, |dir| write_leader_event(dir, 1));
+    assert!(first_sight.contains("4,500 retries"), "{first_sight}");
+    assert!(!first_sight.contains("election"), "{first_sight}");
+    let elected = warnings(|_| {}, |dir| write_leader_event(dir, 2));
+    assert!(elected.contains("unplanned election"), "{elected}");
+}
+
+#[test]
 fn the_advice_fits_the_statuses_and_the_settings() {
     type Case = (fn(&mut RunRow), fn(&Path), &'static [&'static str]);
     const ADVICE: [&str; 5] = [

@@ -43,6 +43,8 @@ pub(crate) struct Injected {
     pub(crate) down: Vec<NodeId>,
     /// The replicas that have all messages, or will have them soon.
     pub(crate) members: Vec<Replica>,
+    /// Whether so many replicas were killed to be replaced that no restart can restore the quorum.
+    pub(crate) has_lost_quorum_for_good: bool,
     /// The faults and their ends.
     pub(crate) events: Vec<EventRow>,
     /// The replicas' log positions; empty without faults, or if the system reports none.
@@ -194,13 +196,15 @@ pub(crate) async fn inject(
             injection.end(index).await?;
         }
     }
-    injection.record_finished_tasks();
+    let patience = FIND_LEADER_TIMEOUT * timeout_factor + injection.injector.margin;
+    let has_lost_quorum_for_good = injection.stays_without_quorum(patience, stop).await;
     let members = injection.members();
     let ids = members.iter().map(|member| member.id);
     Ok(Injected {
         usage,
         down: ids.filter(|id| injection.injector.is_down(*id)).collect(),
         members,
+        has_lost_quorum_for_good,
         events: injection.injector.events,
         faults: if is_maintenance(&faults) {
             Vec::new()
@@ -299,6 +303,23 @@ impl Injection<'_> {
         let (mut healthy, _) = self.healthy();
         healthy.retain(|replica| self.changes.is_member(replica.id));
         healthy.len() * 2 <= voters
+    }
+
+    /// Whether the voters that were killed to be replaced leave no majority, even if all others run.
+    /// A replacement may have been about to finish, so this waits up to `patience` for one.
+    async fn stays_without_quorum(&mut self, patience: Duration, stop: &Stop) -> bool {
+        let deadline = Instant::now() + patience;
+        loop {
+            self.record_finished_tasks();
+            let replaced = self.changes.open_replacements();
+            if replaced == 0 || self.members().len() > replaced || stop.is_stopped() {
+                return false;
+            }
+            if Instant::now() >= deadline {
+                return true;
+            }
+            sleep(POLL).await;
+        }
     }
 
     /// Begins a fault on the replica `id`. Returns `id`, or the new replica's id if the fault only

@@ -1,5 +1,5 @@
-//! Finds a schedule that loses the quorum for good before its last fault. Each fault needs a leader
-//! to choose its target, so such a run fails.
+//! Finds a schedule that loses the quorum for good, and cannot have been meant to. A later fault
+//! needs a leader to choose its target, and a replacement needs a quorum to finish.
 
 use std::time::Duration;
 
@@ -13,11 +13,12 @@ pub(crate) const REMEDY: &str =
 pub(crate) const REPLACE_REMEDY: &str =
     "use more --replicas, or leave more time between a `replace` and other faults";
 
-/// A fault that is scheduled after a permanent loss of the quorum.
+/// A permanent loss of the quorum that keeps a fault from taking effect.
 #[derive(Debug, PartialEq)]
-pub(crate) struct StrandedFault {
-    pub(crate) quorum_lost_at: Duration,
+pub(crate) struct QuorumLoss {
     pub(crate) at: Duration,
+    /// The time of the first fault that finds no target; none if only a replacement cannot finish.
+    pub(crate) stranded_fault_at: Option<Duration>,
     pub(crate) remedy: &'static str,
 }
 
@@ -32,13 +33,13 @@ pub(super) fn in_order(faults: &[Fault]) -> Vec<Fault> {
     faults
 }
 
-/// Returns the first stranded fault of a run. It assumes that new replicas join before any later
-/// fault, so the loss of the quorum is certain.
-pub(crate) fn stranded_fault(
+/// Returns the run's loss of the quorum, if it strands a fault or a replacement. It assumes that new
+/// replicas join before any later fault, so the loss is certain.
+pub(crate) fn unintended_loss(
     faults: &[Fault],
     replicas: usize,
     duration: Duration,
-) -> Option<StrandedFault> {
+) -> Option<QuorumLoss> {
     let mut voters = replicas;
     let mut down = 0;
     let mut lost_at = None;
@@ -53,9 +54,9 @@ pub(crate) fn stranded_fault(
                 fault.to == FaultTarget::Follower && fault.action != FaultAction::Add;
             let lacks_target = is_leader_down || needs_follower && down + replaced + 1 >= voters;
             if fault.at > quorum_lost_at || lacks_target {
-                return Some(StrandedFault {
-                    quorum_lost_at,
-                    at: fault.at,
+                return Some(QuorumLoss {
+                    at: quorum_lost_at,
+                    stranded_fault_at: Some(fault.at),
                     remedy: if replaced > 0 { REPLACE_REMEDY } else { REMEDY },
                 });
             }
@@ -76,7 +77,12 @@ pub(crate) fn stranded_fault(
         lost_at = ((down + replaced) * 2 >= voters).then_some(now);
         is_leader_down = fault.to == FaultTarget::Leader;
     }
-    None
+    // Without a replacement, a last fault that takes the quorum is a common experiment.
+    lost_at.filter(|_| replaced > 0).map(|at| QuorumLoss {
+        at,
+        stranded_fault_at: None,
+        remedy: REPLACE_REMEDY,
+    })
 }
 
 #[cfg(test)]
@@ -85,17 +91,38 @@ mod tests {
 
     use super::*;
 
-    /// Returns the seconds of the loss and of the stranded fault, in a run of 10 s. Each fault is
-    /// `AT ACTION [TO [FOR]]`.
-    fn stranded(replicas: usize, schedule: &str) -> Option<[u64; 2]> {
+    /// Returns the loss in a run of 10 s. Each fault is `AT ACTION [TO [FOR]]`.
+    fn loss(replicas: usize, schedule: &str) -> Option<QuorumLoss> {
         let parse = |fault: &str| {
             let keys = ["at", "action", "to", "for"].iter().zip(fault.split(' '));
             let pairs: Vec<_> = keys.map(|(key, value)| format!("{key}={value}")).collect();
             parse_fault(&pairs.join(",")).unwrap()
         };
         let faults: Vec<Fault> = schedule.split(", ").map(parse).collect();
-        let found = stranded_fault(&faults, replicas, Duration::from_secs(10))?;
-        Some([found.quorum_lost_at, found.at].map(|at| at.as_secs()))
+        unintended_loss(&faults, replicas, Duration::from_secs(10))
+    }
+
+    /// Returns the seconds of the loss and of the stranded fault.
+    fn stranded(replicas: usize, schedule: &str) -> Option<[u64; 2]> {
+        let found = loss(replicas, schedule)?;
+        Some([found.at, found.stranded_fault_at?].map(|at| at.as_secs()))
+    }
+
+    #[test]
+    fn a_last_replacement_that_loses_the_quorum_is_found() {
+        for (replicas, schedule) in [
+            (3, "2s replace follower, 2s replace follower"),
+            (3, "2s replace leader, 2s replace follower"),
+            (3, "1s kill follower, 2s replace follower"),
+            (2, "2s replace follower"),
+        ] {
+            let expected = QuorumLoss {
+                at: Duration::from_secs(2),
+                stranded_fault_at: None,
+                remedy: REPLACE_REMEDY,
+            };
+            assert_eq!(loss(replicas, schedule), Some(expected), "{schedule}");
+        }
     }
 
     #[test]
@@ -121,9 +148,11 @@ mod tests {
             (3, "1s kill follower 5s, 2s kill follower, 4s kill follower"),
             (3, "1s kill leader, 1s kill follower, 1s kill follower"),
             (3, "1s replace leader, 2s replace leader, 4s kill leader"),
+            (3, "1s replace follower, 2s kill follower, 3s kill follower"),
+            (5, "2s replace follower, 2s replace follower"),
             (4, "1s add, 2s kill leader, 3s kill leader, 4s kill leader"),
         ] {
-            assert_eq!(stranded(replicas, schedule), None, "{schedule}");
+            assert_eq!(loss(replicas, schedule), None, "{schedule}");
         }
     }
 }

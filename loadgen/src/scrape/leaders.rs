@@ -46,20 +46,22 @@ pub(super) fn leader(round: &Round) -> Option<u64> {
 pub(super) struct Changes {
     run_id: String,
     from: Instant,
-    /// The number of rounds so far.
-    rounds: u64,
-    /// The highest term with a known leader.
+    /// The term of the leader before the load, if that is known.
+    term_before_load: Option<u64>,
+    is_first_round: bool,
+    /// A leader of a higher term has been elected during the run; none while no term is known.
     term: Option<u64>,
     pub(super) events: Vec<EventRow>,
 }
 
 impl Changes {
     /// Starts without changes. Events count their time from `from`.
-    pub(super) fn new(run_id: String, from: Instant) -> Changes {
+    pub(super) fn new(run_id: String, from: Instant, term_before_load: Option<u64>) -> Changes {
         Changes {
             run_id,
             from,
-            rounds: 0,
+            term_before_load,
+            is_first_round: true,
             term: None,
             events: Vec::new(),
         }
@@ -67,17 +69,24 @@ impl Changes {
 
     /// Adds a round of scrapes. A term has at most one leader, so only a higher term is a change.
     pub(super) fn observe(&mut self, round: &Round) {
-        self.rounds += 1;
-        let Some(Leader { term, id, at }) = Leader::in_round(round) else {
+        let leader = Leader::in_round(round);
+        if std::mem::take(&mut self.is_first_round) {
+            // An election in the warm-up is not part of the run.
+            self.term = leader.map(|leader| leader.term).or(self.term_before_load);
+        }
+        let Some(Leader { term, id, at }) = leader else {
+            // Without a leader, the first responses still show the term from which to count.
+            let terms = round
+                .iter()
+                .flatten()
+                .map(|scrape| scrape.state.status.term);
+            self.term = self.term.or(terms.min());
             return;
         };
-        if self.term.is_some_and(|known| term <= known) {
-            return;
-        }
-        self.term = Some(term);
-        if self.rounds > 1 {
+        if self.term.is_some_and(|known| term > known) {
             self.record_event(at, EventKind::Leader, id, format!("term {term}"));
         }
+        self.term = self.term.max(Some(term));
     }
 
     /// Notes each replica that has written a checkpoint since the round `before`.

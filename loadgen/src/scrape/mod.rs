@@ -61,6 +61,7 @@ pub struct Scraper {
     /// before the first response.
     members: Option<BTreeSet<u64>>,
     leader: watch::Sender<Option<u64>>,
+    term_before_load: Option<u64>,
 }
 
 /// The results of all scrapes.
@@ -93,7 +94,26 @@ impl Scraper {
             replicas: urls.to_vec(),
             members: None,
             leader: watch::Sender::new(None),
+            term_before_load: None,
         })
+    }
+
+    /// Asks the replicas for the term of their leader; none if no replica knows a leader.
+    pub(crate) async fn leader_term(&self) -> Option<u64> {
+        let states = self.ask_all(State::take).await.into_iter().flatten();
+        let with_leader = states.filter(|state| state.status.leader.is_some());
+        with_leader.map(|state| state.status.term).max()
+    }
+
+    /// Sets the term of the leader before the load. The load may make the first scrapes fail, and
+    /// the first leader that is seen then counts as elected only if its term is higher.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_term_before_load(self, term_before_load: Option<u64>) -> Scraper {
+        Scraper {
+            term_before_load,
+            ..self
+        }
     }
 
     /// Returns the leader's id from the last scrape; none if no replica knew a leader. The receiver
@@ -119,7 +139,12 @@ impl Scraper {
     }
 
     async fn scrape_in(mut self, planned: Window, early_end: &Stop) -> Scraped {
-        let mut rows = ScrapedRows::new(self.run_id.clone(), self.replicas.len(), planned.from);
+        let mut rows = ScrapedRows::new(
+            self.run_id.clone(),
+            self.replicas.len(),
+            planned.from,
+            self.term_before_load,
+        );
         let mut mid_run_states = Vec::new();
         let mut round_number = 0;
         let mut last_due = planned.from;

@@ -32,9 +32,14 @@ pub(super) struct ScrapedRows {
 }
 
 impl ScrapedRows {
-    pub(super) fn new(run_id: String, replicas: usize, from: Instant) -> Self {
+    pub(super) fn new(
+        run_id: String,
+        replicas: usize,
+        from: Instant,
+        term_before_load: Option<u64>,
+    ) -> Self {
         ScrapedRows {
-            changes: Changes::new(run_id.clone(), from),
+            changes: Changes::new(run_id.clone(), from, term_before_load),
             stages: (0..replicas).map(|_| Stages::default()).collect(),
             run_id,
             rows: Vec::new(),

@@ -138,9 +138,12 @@ impl RunningScraper {
     }
 
     fn start_for(urls: &[String], duration: Duration) -> RunningScraper {
+        RunningScraper::run(Scraper::new("run-t1".to_owned(), urls).unwrap(), duration)
+    }
+
+    fn run(scraper: Scraper, duration: Duration) -> RunningScraper {
         let (clock_guard, released) = std::sync::mpsc::channel();
         drop(tokio::task::spawn_blocking(move || released.recv()));
-        let scraper = Scraper::new("run-t1".to_owned(), urls).unwrap();
         let leader = scraper.leader();
         let (stop, stopped) = oneshot::channel();
         let until = async {
@@ -455,6 +458,33 @@ async fn stages_are_counted_from_the_first_scrape_to_the_last() {
         }
     }
     assert_eq!(stages(&scraped), expected);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_first_sight_of_a_leader_is_an_election_only_if_its_term_has_risen() {
+    for (failed_scrapes, term_before_load, elections) in [
+        (2, Some(3), 0),
+        (2, None, 0),
+        (2, Some(2), 1),
+        // The election was in the warm-up.
+        (0, Some(2), 0),
+    ] {
+        let server = replica(move |round| {
+            let response = (
+                status(1, "leader", 3, Some(1), 9),
+                Counters::after(round).text(),
+            );
+            (round >= failed_scrapes).then_some(response)
+        })
+        .await;
+        let scraper = Scraper::new("run-t1".to_owned(), from_ref(&server.url)).unwrap();
+        let scraper = scraper.with_term_before_load(term_before_load);
+        let mut running = RunningScraper::run(scraper, 1000 * SECOND);
+        assert_eq!(running.run_for_seconds(3).await[3], Some(1));
+        let events = running.finish().await.events;
+        let found = events.iter().filter(|row| row.event.as_str() == "leader");
+        assert_eq!(found.count(), elections, "{term_before_load:?}: {events:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

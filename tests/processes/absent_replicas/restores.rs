@@ -174,7 +174,16 @@ async fn without_any_directory_the_cluster_starts_and_warns_of_its_empty_chat() 
     stored.chat = Chat::new(urls(&launched)).await;
     stored.sent.clear();
     stop(launched).await;
-    assert!(!stored.serves_twice(&[1, 2]).await.contains('⚠'));
+    assert_says(&stored.stderr(), "telegraft admin replace 3 --target");
+    assert!(!stored.stderr().contains("admin add"));
+
+    // Each start names the removed founder, until it is replaced.
+    let launched = stored.serves_with(&[1, 2]).await;
+    stored.follow_advice().await;
+    assert_says(&stored.stderr(), "⚠ Replica 3 is a voter again");
+    assert!(!stored.stderr().contains("empty chat"));
+    stop(launched).await;
+    assert!(!stored.serves_twice(&[1, 2, 5]).await.contains('⚠'));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,7 +8,7 @@ mod emptied;
 mod file_limit;
 mod recover;
 mod removing;
-mod replica;
+pub(crate) mod replica;
 mod restored;
 mod room;
 mod set_up_mistakes;

@@ -20,7 +20,7 @@ pub(super) const SHORT_SEGMENTS: &str = "--segment-bytes=131072";
 pub(super) type Files = BTreeMap<PathBuf, Vec<u8>>;
 
 /// A replica and its command line. Dropping it kills the process. If the test fails, it prints the replica's log.
-pub(super) struct Replica {
+pub(crate) struct Replica {
     pub(super) id: u64,
     pub(super) data_dir: PathBuf,
     pub(super) http_port: Port,
@@ -35,7 +35,7 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    pub(super) fn new(id: u64, program: &Path, data_dir: PathBuf) -> Replica {
+    pub(crate) fn new(id: u64, program: &Path, data_dir: PathBuf) -> Replica {
         Replica {
             id,
             data_dir,
@@ -49,15 +49,15 @@ impl Replica {
         }
     }
 
-    pub(super) fn url(&self) -> String {
+    pub(crate) fn url(&self) -> String {
         format!("http://{}", self.http_port.address())
     }
 
-    pub(super) fn peer(&self) -> String {
+    pub(crate) fn peer(&self) -> String {
         self.peer_port.address()
     }
 
-    pub(super) fn set_options(&mut self, options: &[&str]) {
+    pub(crate) fn set_options(&mut self, options: &[&str]) {
         self.options = options.iter().map(ToString::to_string).collect();
     }
 
@@ -80,7 +80,7 @@ impl Replica {
     }
 
     /// Starts the process, and waits until it answers.
-    pub(super) async fn start(&mut self) {
+    pub(crate) async fn start(&mut self) {
         self.spawn();
         until("the replica answers", async || {
             self.still_runs();
@@ -161,12 +161,12 @@ impl Replica {
         answer.is_some_and(|answer| answer.status == 200)
     }
 
-    pub(super) async fn becomes_ready(&self) {
+    pub(crate) async fn becomes_ready(&self) {
         let what = format!("replica {} is ready", self.id);
         until(&what, async || self.is_ready().await.then_some(())).await;
     }
 
-    pub(super) async fn status(&self) -> Value {
+    pub(crate) async fn status(&self) -> Value {
         self.status_when("it answers", |_| true).await
     }
 

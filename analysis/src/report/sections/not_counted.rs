@@ -1,7 +1,7 @@
 //! The table of invalid runs: what they measured, and how to get a valid run.
 
 use telegraft_formats::results::RunVerdict;
-use telegraft_formats::results::cause::{other_writer_advice, verdict_advice, why_invalid};
+use telegraft_formats::results::cause::{audit_advice, verdict_advice, why_invalid};
 
 use super::warnings;
 use crate::groups::group::Group;
@@ -77,7 +77,7 @@ fn advice(context: &Context<'_>, run: &Run) -> String {
         return "The disk was full. Free more disk space, or use less load.".to_owned();
     }
     if run.audit_impossible()
-        && let Some(advice) = other_writer_advice(line)
+        && let Some(advice) = audit_advice(line)
     {
         return advice.to_owned();
     }

@@ -5,13 +5,14 @@
 //! met every replica that does not serve: a replica with the old data refuses emptied ones, so they cannot have met it.
 //! The start waits for such a replica while it runs, because it may need a long time to find that its log is corrupt.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::probe::{Health, Progress};
 use super::restart::RESTORE_ADVICE;
-use super::{LocalCluster, LocalError, Member, layout};
+use super::{LocalCluster, LocalError, layout};
 use crate::env::FsDisk;
-use crate::http::NodeStatus;
+use crate::http::{MemberStatus, NodeStatus};
 use crate::log::KnownPeers;
 use crate::raft::NodeId;
 
@@ -29,11 +30,19 @@ impl LocalCluster {
         &self.withheld_at_start
     }
 
-    /// Whether the data directory of replica `id` has a readable record of `peer`.
-    fn has_met(&self, id: NodeId, peer: NodeId) -> bool {
+    /// The voters that never start, because an earlier cluster in this directory has removed them.
+    #[doc(hidden)]
+    pub fn removed_voters_at_start(&self) -> &[NodeId] {
+        &self.removed_voters_at_start
+    }
+
+    /// The peers of which the data directory of replica `id` has a readable record.
+    fn met_by(&self, id: NodeId) -> Vec<NodeId> {
         let directory = layout::replica_dir(&self.options.data_dir, id);
         let known = KnownPeers::load(Arc::new(FsDisk), &directory);
-        known.is_ok_and(|known| known.directories().contains_key(&peer))
+        known.map_or(Vec::new(), |known| {
+            known.directories().keys().copied().collect()
+        })
     }
 
     /// Fails if replicas have ended, and the start cannot succeed without them.
@@ -47,7 +56,7 @@ impl LocalCluster {
         let mut survivors = String::new();
         for member in self.members.iter().filter(|member| member.is_running()) {
             match self.client.status(&member.replica.url).await {
-                Ok(status) if !self.is_running_majority(&status, |_| true) => {
+                Ok(status) if !self.may_have_majority(&status) => {
                     survivors += &format!("\n  {}", member.replica.data_dir.display());
                 }
                 // This replica can be elected, or is still reading its log.
@@ -91,8 +100,9 @@ impl LocalCluster {
                 not_serving.push(*id);
             }
         }
-        if !self.has_majority_met(leader, &not_serving) {
-            if !is_over && self.has_majority_met(leader, &ended) {
+        let met = self.met_by_running_voters(leader).await;
+        if !has_majority_met(leader, &met, &not_serving) {
+            if !is_over && has_majority_met(leader, &met, &ended) {
                 return Ok(false);
             }
             if !ended.is_empty() {
@@ -113,26 +123,32 @@ impl LocalCluster {
         Ok(true)
     }
 
-    /// Whether most voters of `leader` run here, and have met all `others`.
-    fn has_majority_met(&self, leader: &NodeStatus, others: &[NodeId]) -> bool {
-        self.is_running_majority(leader, |voter| {
-            let mut others = others.iter().filter(|id| **id != voter.replica.id);
-            others.all(|id| self.has_met(voter.replica.id, *id))
-        })
+    /// For each voter of `leader` that runs, the replicas that it has met. A voter that the user has
+    /// started may have its directory anywhere, so it is asked.
+    async fn met_by_running_voters(&self, leader: &NodeStatus) -> BTreeMap<NodeId, Vec<NodeId>> {
+        let mut met = BTreeMap::new();
+        for voter in voters(leader) {
+            if let Ok(index) = self.index(voter.id) {
+                if self.members[index].is_running() {
+                    met.insert(voter.id, self.met_by(voter.id));
+                }
+            } else if let Some(url) = &voter.url
+                && let Ok(status) = self.client.full_status(url).await
+            {
+                met.insert(voter.id, status.details.used_ids);
+            }
+        }
+        met
     }
 
-    /// Whether most voters in `status` run here and meet the `condition`.
-    fn is_running_majority(
-        &self,
-        status: &NodeStatus,
-        condition: impl Fn(&Member) -> bool,
-    ) -> bool {
-        let voters = status.members.iter().filter(|member| member.voter);
-        let voters: Vec<NodeId> = voters.map(|voter| voter.id).collect();
-        let counted = self.members.iter().filter(|member| {
-            voters.contains(&member.replica.id) && member.is_running() && condition(member)
-        });
-        counted.count() * 2 > voters.len()
+    /// Whether most voters in `status` run here, or may be started by the user. The user cannot start
+    /// a voter that has never existed, such as a removed founder of an empty cluster.
+    fn may_have_majority(&self, status: &NodeStatus) -> bool {
+        let met = self.met_by(status.id);
+        is_majority(status, |id| match self.index(id) {
+            Ok(index) => self.members[index].is_running(),
+            Err(_) => met.contains(&id),
+        })
     }
 
     /// Returns the errors of all replicas that have ended, followed by `advice`.
@@ -140,4 +156,26 @@ impl LocalCluster {
         let ends: Vec<String> = self.ended().into_iter().map(|(_, end)| end).collect();
         LocalError::NotServing(format!("{}\n{advice}", ends.join("\n")))
     }
+}
+
+fn voters(status: &NodeStatus) -> impl Iterator<Item = &MemberStatus> {
+    status.members.iter().filter(|member| member.voter)
+}
+
+/// Whether most voters in `status` meet the `condition`.
+fn is_majority(status: &NodeStatus, condition: impl Fn(NodeId) -> bool) -> bool {
+    let counted = voters(status).filter(|voter| condition(voter.id));
+    counted.count() * 2 > voters(status).count()
+}
+
+/// Whether most voters of `leader` have met all `others`. `met` has the peers of the running voters.
+fn has_majority_met(
+    leader: &NodeStatus,
+    met: &BTreeMap<NodeId, Vec<NodeId>>,
+    others: &[NodeId],
+) -> bool {
+    is_majority(leader, |voter| {
+        met.get(&voter)
+            .is_some_and(|peers| others.iter().all(|id| *id == voter || peers.contains(id)))
+    })
 }

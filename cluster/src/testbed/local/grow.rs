@@ -90,16 +90,26 @@ impl LocalCluster {
         Ok(id)
     }
 
+    /// Asks the leader for its status. The leader may be a member that the user has started, whose
+    /// URL only its followers know.
     pub(super) async fn leader_status(&self) -> Option<NodeStatus> {
+        let mut other_url = None;
         for member in self.members.iter().filter(|member| member.is_running()) {
-            let status = self.client.status(&member.replica.url).await;
-            if let Ok(status) = status
-                && status.role == "leader"
-            {
+            let Ok(status) = self.client.status(&member.replica.url).await else {
+                continue;
+            };
+            if status.role == "leader" {
                 return Some(status);
             }
+            let other = status
+                .leader
+                .filter(|leader| self.index(leader.id).is_err());
+            other_url = other.and_then(|leader| leader.url).or(other_url);
         }
-        None
+        // In a part of a cluster, the other replicas have their own launchers, which follow them.
+        let url = other_url.filter(|_| self.elsewhere.is_empty())?;
+        let status = self.client.status(&url).await.ok()?;
+        (status.role == "leader").then_some(status)
     }
 
     fn free_ports(&self) -> Result<PortPair, LocalError> {

@@ -103,6 +103,7 @@ pub struct LocalCluster {
     retired_at_start: Vec<NodeId>,
     /// The members that the start has left stopped, because they cannot use their directories.
     withheld_at_start: Vec<NodeId>,
+    removed_voters_at_start: Vec<NodeId>,
     /// The numbers of directories that no replica uses. A new replica must not get one as its id.
     unused_ids: Vec<NodeId>,
 }
@@ -242,6 +243,7 @@ impl LocalCluster {
             elsewhere: Vec::new(),
             retired_at_start: plan.retired.into_iter().collect(),
             withheld_at_start: plan.withheld.into_iter().collect(),
+            removed_voters_at_start: plan.removed_voters.into_iter().collect(),
             unused_ids,
         })
     }

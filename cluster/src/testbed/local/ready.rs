@@ -99,8 +99,7 @@ impl LocalCluster {
             let healths = self.healths().await;
             self.check_ended().await?;
             let is_over = limit.is_over(&healths);
-            let leads = |health: &Health| matches!(health, Health::Leads(_));
-            if healths.iter().any(|(_, health)| leads(health)) {
+            if self.has_serving_leader(&healths).await {
                 let since = *led_since.get_or_insert_with(Instant::now);
                 let all = !healths
                     .iter()
@@ -109,10 +108,14 @@ impl LocalCluster {
                     if !self.extras.needs_only_majority || (all && self.exits().is_empty()) {
                         return Ok(());
                     }
-                    if let Some(leader) = self.leader_status().await
-                        && self.accept_absent(&leader, &healths, is_over).await?
-                    {
-                        return Ok(());
+                    match self.leader_status().await {
+                        Some(leader) => {
+                            if self.accept_absent(&leader, &healths, is_over).await? {
+                                return Ok(());
+                            }
+                        }
+                        None if is_over => return Err(self.no_leader(timeout, &healths)),
+                        None => {}
                     }
                 }
             } else {
@@ -123,6 +126,24 @@ impl LocalCluster {
             }
             tokio::time::sleep(READY_POLL).await;
         }
+    }
+
+    /// Whether a leader serves. It may be a member that the user has started.
+    async fn has_serving_leader(&self, healths: &[(NodeId, Health)]) -> bool {
+        let mut states = healths.iter().map(|(_, health)| health);
+        if states
+            .clone()
+            .any(|health| matches!(health, Health::Leads(_)))
+        {
+            return true;
+        }
+        // A follower serves only while it has a leader, and has applied what that has committed.
+        let has_follower = states.any(|health| matches!(health, Health::Serves));
+        if !(has_follower && self.extras.needs_only_majority) {
+            return false;
+        }
+        let leader = self.leader_status().await;
+        leader.is_some_and(|leader| self.index(leader.id).is_err())
     }
 
     /// Asks all running replicas for their health at the same time.

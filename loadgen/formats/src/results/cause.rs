@@ -250,10 +250,13 @@ pub fn why_invalid(line: &RunLine) -> Option<Cause> {
     }
 }
 
-/// Returns advice for a run whose log kept growing after the load; none for any other run.
+/// Returns advice for a run whose audit a mere repetition would not make possible; none for any
+/// other run.
 #[doc(hidden)]
-pub fn other_writer_advice(row: &RunRow) -> Option<&'static str> {
-    if !row.has_writes_after_load() {
+pub fn audit_advice(row: &RunRow) -> Option<&'static str> {
+    if row.has_lost_quorum_for_good() {
+        Some("Use more --replicas, or leave more time between a `replace` and other faults.")
+    } else if !row.has_writes_after_load() {
         None
     } else if row.is_load() {
         Some("If another client writes to the cluster, stop it, or skip the audit with --no-audit.")

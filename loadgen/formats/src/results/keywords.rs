@@ -434,6 +434,10 @@ impl AuditResult {
     #[doc(hidden)]
     pub const STILL_WRITING: &str =
         "the replicas keep applying new entries after the load has ended";
+
+    /// That reason if too many replicas were killed to be replaced.
+    #[doc(hidden)]
+    pub const NO_QUORUM: &str = "the replacements left no quorum";
 }
 
 impl SteadyResult {

@@ -39,20 +39,22 @@ pub(super) fn faults_have_writes(
     Ok(())
 }
 
-/// Warns of each fault that would end after its run, or that comes after the loss of the quorum. The
+/// Warns of each fault that would end after its run, or that the loss of the quorum strands. The
 /// lengths of the runs must be final.
 pub(super) fn warn_of_fault_schedules(runs: &[PlannedRun]) {
     let mut warnings = BTreeSet::new();
     for PlannedRun { settings, .. } in runs {
         let duration = settings.duration;
         let replicas = settings.replicas;
-        if let Some(fault) = quorum::stranded_fault(&settings.workload.faults, replicas, duration) {
+        if let Some(loss) = quorum::unintended_loss(&settings.workload.faults, replicas, duration) {
+            let consequence = match loss.stranded_fault_at {
+                Some(at) => format!("The run fails if the fault at {at:?} finds no target"),
+                None => "A `replace` cannot finish without a quorum".to_owned(),
+            };
             warnings.insert(format!(
                 "from {:?} on, the faults leave the cluster of {replicas} replicas without a quorum, so no leader can be elected. \
-                 The run fails if the fault at {:?} finds no target: {}",
-                fault.quorum_lost_at,
-                fault.at,
-                fault.remedy
+                 {consequence}: {}",
+                loss.at, loss.remedy
             ));
         }
         for fault in &settings.workload.faults {

@@ -77,7 +77,9 @@ impl SuiteTotals {
     fn add_run_before_resume(&mut self, row: &RunRow, results: &ResultDir) {
         let id = &row.run_id;
         if row.verdict == RunVerdict::AuditFailed {
-            if row.audit.as_str().starts_with(AuditResult::IMPOSSIBLE) {
+            if row.has_lost_quorum_for_good() {
+                self.has_failed_check = true;
+            } else if row.audit.as_str().starts_with(AuditResult::IMPOSSIBLE) {
                 self.not_audited += 1;
             } else {
                 self.violated += 1;

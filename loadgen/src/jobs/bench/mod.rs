@@ -127,7 +127,8 @@ pub struct SuiteTotals {
     pub failed: usize,
     /// Whether a run failed without results, so that a resume would repeat it.
     pub has_repeatable_failure: bool,
-    /// Whether the situations, or a stress run from before a resume, did not pass: exit code 1.
+    /// Whether the situations, or a stress run from before a resume, did not pass, or replacements
+    /// left a run without a quorum: exit code 1.
     pub has_failed_check: bool,
     /// Whether the runs meet their SLOs, including the runs from before a resume.
     #[serde(rename = "goals")]

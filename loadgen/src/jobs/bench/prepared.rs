@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::say;
-use telegraft_formats::results::{FailureKind, FailureRow, ResultsError};
+use telegraft_formats::results::{AuditResult, FailureKind, FailureRow, ResultsError};
 use telegraft_formats::suite::Suite;
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::trace::{Recording, SetUp};
@@ -324,10 +324,14 @@ impl SuiteTotals {
         let has_full_disk = result.audited.facts.has_full_disk;
         self.has_full_disk |= has_full_disk;
         self.interrupted |= has_full_disk;
-        match result.audited.audit {
+        match &result.audited.audit {
             audit::Verdict::Violated(_) => self.violated += 1,
             // A resume repeats this run without `--repeat-unaudited`.
             audit::Verdict::Impossible(_) if has_full_disk => {}
+            // A repetition would lose its quorum again.
+            audit::Verdict::Impossible(why) if why == AuditResult::NO_QUORUM => {
+                self.has_failed_check = true
+            }
             audit::Verdict::Impossible(_) => self.not_audited += 1,
             audit::Verdict::Ok { .. } | audit::Verdict::Skipped => {}
         }

@@ -138,7 +138,10 @@ impl Rounds {
             remaining_ids.retain(|id| !round_runs.contains(id));
             totals.add_round(prepared.execute_list(list.next_round(round_runs)).await?);
             // The exit code is decided, and further rounds would repeat the failure.
-            if totals.interrupted || totals.failed + totals.violated + totals.not_audited > 0 {
+            if totals.interrupted
+                || totals.has_failed_check
+                || totals.failed + totals.violated + totals.not_audited > 0
+            {
                 break;
             }
             let directory = context.results.path().to_owned();
@@ -180,6 +183,7 @@ impl SuiteTotals {
         self.not_audited += round.not_audited;
         self.failed += round.failed;
         self.has_repeatable_failure |= round.has_repeatable_failure;
+        self.has_failed_check |= round.has_failed_check;
         self.interrupted |= round.interrupted;
         self.has_full_disk |= round.has_full_disk;
         self.notes.extend(round.notes);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use telegraft_cluster::local::Replica;
+use telegraft_formats::results::AuditResult;
 use telegraft_formats::systems::Promise;
 use telegraft_generator::audit::{self, CATCH_UP, Coverage, Expected, Verdict};
 use telegraft_generator::driver;
@@ -49,6 +50,11 @@ impl Run {
         }
         if !self.options.audits || !self.promises().has(Promise::Stores) {
             return Ok(self.with_verdict(loaded, Verdict::Skipped));
+        }
+        let injected = loaded.facts.injected.as_ref();
+        if injected.is_some_and(|injected| injected.has_lost_quorum_for_good) {
+            let verdict = Verdict::Impossible(AuditResult::NO_QUORUM.to_owned());
+            return Ok(self.with_verdict(loaded, verdict));
         }
         progress.stage("auditing");
         let began = Instant::now();

@@ -34,6 +34,8 @@ pub(super) struct Prepared {
     /// The replicas' disk, if the job checks their syncs and the disk counts its flushes.
     pub(super) disk: Option<Disk>,
     pub(super) flushes_per_write: Option<f64>,
+    /// The leader's term before the clients connected, if the run scrapes the replicas.
+    pub(super) term: Option<u64>,
 }
 
 impl Run {
@@ -41,7 +43,11 @@ impl Run {
         progress.stage("setting up users, rooms and sessions");
         let lengths = self.lengths_for_count().await?;
         let mut start_at = self.options.start_at;
-        let mut clients = self.set_up().await?;
+        let scraper = self.scraper()?;
+        // The clients may take all connections of a replica, so it is asked before they have.
+        let asking = async { scraper?.leader_term().await };
+        let (term, clients) = tokio::join!(asking, self.set_up());
+        let mut clients = clients?;
         let prefilled = acknowledged(&clients);
         let disk = self.disk().await;
         let flushes_per_write = match (self.planned.shared_cluster, &disk) {
@@ -71,6 +77,7 @@ impl Run {
             prefilled,
             disk,
             flushes_per_write,
+            term,
         })
     }
 

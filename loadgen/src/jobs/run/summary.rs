@@ -1,6 +1,6 @@
 //! The summary of a run for the terminal.
 
-use telegraft_formats::results::cause::{Cause, other_writer_advice, why_invalid};
+use telegraft_formats::results::cause::{Cause, audit_advice, why_invalid};
 use telegraft_formats::results::{LatencyUs, RunLine, Word as _};
 use telegraft_formats::workload::Share;
 use telegraft_generator::audit;
@@ -104,7 +104,7 @@ pub(super) fn invalid_note(
         ),
         None => (
             String::new(),
-            other_writer_advice(line).unwrap_or(flaw.advice(workload)),
+            audit_advice(line).unwrap_or(flaw.advice(workload)),
         ),
     };
     let note = format!(

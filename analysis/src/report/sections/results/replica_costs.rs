@@ -9,7 +9,7 @@ use crate::groups::pairing::{Difference, difference};
 use crate::input::run::P50;
 use crate::input::system::is_default;
 use crate::lists::{distinct, listed, text_if};
-use crate::number::{sig3, signed_percent};
+use crate::number::{all_digits, sig3, signed_percent};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
@@ -63,6 +63,7 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
     }
     let mut table = context.table(TableId::ReplicaCosts, CAPTION, &rows.concat(), &columns);
     table.notes.extend(lost_quorum_note(&rows.concat()));
+    table.notes.extend(cpu_limit_explanation(&rows));
     let mut with_latency = rows.concat();
     with_latency.retain(|group| group.is_open());
     table.facts = notes::shown(&[], &with_latency).rows;
@@ -114,6 +115,24 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
         .notes
         .insert(0, Text::plain(format!("{NOTE}{ranges}.{unpaired}")));
     (table, method_notes)
+}
+
+/// Explains the row with a CPU limit, if the others have none. The summary's description is about
+/// those others.
+fn cpu_limit_explanation(rows: &[Vec<&Group<'_>>]) -> Option<Text> {
+    let limited = rows
+        .iter()
+        .filter(|groups| groups[0].config().cpus().is_some());
+    let [only] = limited.collect::<Vec<_>>()[..] else {
+        return None;
+    };
+    let config = only[0].config();
+    let text = format!(
+        "Only the row with {} limits each replica, to {} CPU.",
+        id::in_row(Setting::Cpus, config),
+        all_digits(config.cpus()?)
+    );
+    (rows.len() > 1).then(|| Text::plain(text))
 }
 
 /// Returns the cluster sizes in ascending order. ⚠ If the earliest trial length makes a row by

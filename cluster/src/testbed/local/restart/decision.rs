@@ -1,7 +1,31 @@
 //! Chooses the cluster to start, and its replicas.
 //!
-//! A restore makes the lists in `cluster.json` false. So they only say which directories have
-//! precedence, and the newest log of a voter defines the members.
+//! Between two runs, a user may delete, restore, recover or rename any `node-<id>` directory, and
+//! may lose `cluster.json`. Raft assumes that none of this happens, so the wrong set of replicas
+//! could elect a leader and serve an empty, an outdated or a split chat. The lists in
+//! `cluster.json` may be false by then. So they only say which directories have precedence, and
+//! the newest log of a voter defines the members.
+//!
+//! [`decide`] takes three steps:
+//!
+//! 1. It groups the directories into clusters. The *candidates* are those in which a *listed*
+//!    replica, one of the last run, has data. If there is none, all clusters with data are.
+//! 2. For each candidate, it takes the members from the newest log, and checks that those that can
+//!    start can also elect a leader.
+//! 3. It returns the plan if exactly one candidate has one, and otherwise a [`Refusal`].
+//!
+//! For example, the file lists the replicas 1, 2 and 4, and the user has put a recovered backup of
+//! replica 3 in the place of their directories. No listed replica has data, so the recovered
+//! cluster is the candidate. Its log has the single voter 3, which starts, and the others retire.
+//!
+//! Every plan keeps these invariants. `histories.rs` checks the resulting starts against a model.
+//!
+//! - No started replica has a readable directory of another replica or cluster.
+//! - The started replicas can elect a leader, with the votes of the `awaited` ones if there are any.
+//! - Blank replicas are no majority beside any data, and neither are outdated copies.
+//! - A replica bootstraps only if no directory of its cluster has met it.
+//! - Each directory belongs to a `started` replica, or is `unused` and so gets named.
+//! - If the directories show that messages of the last run are missing, `loss` says why.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -68,9 +92,29 @@ pub(crate) struct Plan {
     pub(crate) unused: BTreeSet<NodeId>,
     /// The unused directories of removed replicas, whose messages the cluster has.
     pub(super) superseded: BTreeSet<NodeId>,
+    /// The unused directories of members that the user starts with `telegraft node`.
+    pub(super) started_by_user: BTreeSet<NodeId>,
+    /// The voters that never start, because `cluster.json` lists them as removed. Founders that
+    /// bootstrap again list all founders as voters.
+    pub(crate) removed_voters: BTreeSet<NodeId>,
     /// The members with another launcher, if there is no majority without them.
     pub(super) awaited: BTreeSet<NodeId>,
     pub(super) loss: Option<Loss>,
+}
+
+impl Plan {
+    /// Keeps the `outdated` replicas from starting. Those that are not in the `newest` log retire.
+    fn leave_out(&mut self, outdated: &BTreeSet<NodeId>, newest: &LogEnd) {
+        for &id in outdated {
+            self.started.remove(&id);
+            if newest.members.contains(id) {
+                self.withheld.insert(id);
+            } else {
+                self.logged_addresses.remove(&id);
+                self.retired.insert(id);
+            }
+        }
+    }
 }
 
 /// Why a start lacks messages that the last run may have had.
@@ -84,33 +128,86 @@ pub(super) enum Loss {
     Recovered(BTreeSet<NodeId>),
 }
 
-/// Plans the start. Returns none if it is refused.
-pub(super) fn decide(listing: &Listing, directories: &Directories) -> Option<Plan> {
+/// Why a start is refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Refusal {
+    /// No directory is left, and the founders that are still members are no majority of all founders.
+    TooFewFounders,
+    /// The directories do not show which of several clusters the user means.
+    SeparateClusters,
+    /// Likewise, for founders that have bootstrapped again beside their original cluster.
+    BootstrappedTwice,
+    /// The replicas that could serve have never met a listed replica that has data.
+    Stranger,
+    /// There is no majority, and a directory has the name of another replica.
+    Misnamed,
+    /// The only majority consists of older copies.
+    OutdatedMajority,
+    NoMajority,
+}
+
+/// Plans the start.
+pub(super) fn decide(listing: &Listing, directories: &Directories) -> Result<Plan, Refusal> {
     if directories.is_empty() {
         return plan_reset(listing);
     }
     let clusters = clusters::group(directories);
-    let situation = Situation {
+    let data_directory = DataDirectory {
         listing,
         directories,
         clusters: &clusters,
     };
-    let candidates = situation.candidates().into_iter();
-    let mut plans = candidates.filter_map(|cluster| situation.plan(cluster));
-    let plan = plans.next()?;
-    plans.next().is_none().then_some(plan)
+    let mut plans = Vec::new();
+    let mut refusal = Refusal::NoMajority;
+    for cluster in data_directory.candidates() {
+        match data_directory.plan(cluster) {
+            Ok(plan) => plans.push(plan),
+            Err(reason) => refusal = reason,
+        }
+    }
+    match plans.pop() {
+        Some(plan) if plans.is_empty() => Ok(plan),
+        Some(_) => Err(separation(&clusters).unwrap_or(Refusal::SeparateClusters)),
+        // A mix of directories explains why a candidate lacks some, so it is the better reason.
+        None => Err(separation(&clusters)
+            .or(data_directory.has_misnamed().then_some(Refusal::Misnamed))
+            .unwrap_or(refusal)),
+    }
+}
+
+/// Returns the refusal for several `clusters` with data; none if at most one has data.
+fn separation(clusters: &[Cluster]) -> Option<Refusal> {
+    let with_data = clusters.iter().filter(|cluster| {
+        let mut directories = cluster.directories.values();
+        directories.any(|directory| directory.has_data())
+    });
+    let ids: Vec<&str> = with_data.map(|cluster| cluster.id).collect();
+    match ids.as_slice() {
+        [] | [_] => None,
+        [first, others @ ..] if others.iter().all(|id| id == first) => {
+            Some(Refusal::BootstrappedTwice)
+        }
+        _ => Some(Refusal::SeparateClusters),
+    }
 }
 
 /// Plans a new cluster of the founders, because no directory is left. A removed founder stays out:
 /// its id is never used again.
-fn plan_reset(listing: &Listing) -> Option<Plan> {
+fn plan_reset(listing: &Listing) -> Result<Plan, Refusal> {
     let ids = listing.listed.iter();
     let (founders, joined): (BTreeSet<_>, _) = ids.partition(|id| **id <= listing.founders);
-    let is_majority = founders.len() as NodeId * 2 > listing.founders;
-    is_majority.then(|| Plan {
+    if founders.len() as NodeId * 2 <= listing.founders {
+        return Err(Refusal::TooFewFounders);
+    }
+    Ok(Plan {
         started: founders.clone(),
         bootstrapped: founders,
         removed: &listing.removed | &joined,
+        removed_voters: listing
+            .removed
+            .range(..=listing.founders)
+            .copied()
+            .collect(),
         retired: joined,
         loss: Some(Loss::EmptyChat),
         ..Plan::default()
@@ -118,13 +215,13 @@ fn plan_reset(listing: &Listing) -> Option<Plan> {
 }
 
 /// A data directory with at least one replica's directory.
-struct Situation<'a> {
+struct DataDirectory<'a> {
     listing: &'a Listing,
     directories: &'a Directories,
     clusters: &'a [Cluster<'a>],
 }
 
-impl Situation<'_> {
+impl DataDirectory<'_> {
     /// The clusters among which the start chooses. ⚠ Listed replicas may have acknowledged writes
     /// since any other directory was used, so another directory's cluster is a candidate only if no
     /// listed replica has data.
@@ -154,18 +251,28 @@ impl Situation<'_> {
         self.directories.values().any(Directory::has_data)
     }
 
-    /// Plans the start of `cluster`; none if it cannot serve, or the user may mean another.
-    fn plan(&self, cluster: &Cluster) -> Option<Plan> {
+    fn has_misnamed(&self) -> bool {
+        let mut directories = self.directories.iter();
+        directories.any(|(number, directory)| directory.owner().is_some_and(|id| id != *number))
+    }
+
+    /// Plans the start of `cluster`, unless it cannot serve, or the user may mean another.
+    fn plan(&self, cluster: &Cluster) -> Result<Plan, Refusal> {
         // A member that `cluster.json` does not name has another launcher, so it starts here only if
         // the others need it.
         let plan = if self.listing.is_recorded {
             self.plan_among(cluster, |id| self.listing.names(id))
-                .or_else(|| self.plan_among(cluster, |id| !self.runs_elsewhere(id)))
+                .or_else(|_| self.plan_among(cluster, |id| !self.runs_elsewhere(id)))
         } else {
             self.plan_among(cluster, |id| !self.runs_elsewhere(id))
         }?;
-        let is_in_doubt = self.passes_over_stranger(cluster) || self.has_rival(cluster, &plan);
-        (!is_in_doubt).then_some(plan)
+        if self.has_rival(cluster, &plan) {
+            Err(Refusal::SeparateClusters)
+        } else if self.passes_over_stranger(cluster) {
+            Err(Refusal::Stranger)
+        } else {
+            Ok(plan)
+        }
     }
 
     /// Whether a member may be one that the user starts with `telegraft node`.
@@ -181,8 +288,12 @@ impl Situation<'_> {
         owner.is_some() && cluster.directory_of(id).is_none()
     }
 
-    /// Plans the start of `cluster` with the replicas that `may_start`; none without a majority.
-    fn plan_among(&self, cluster: &Cluster, may_start: impl Fn(NodeId) -> bool) -> Option<Plan> {
+    /// Plans the start of `cluster` with the replicas that `may_start`, if they have a majority.
+    fn plan_among(
+        &self,
+        cluster: &Cluster,
+        may_start: impl Fn(NodeId) -> bool,
+    ) -> Result<Plan, Refusal> {
         // ⚠ A restore without `recover` forks the log, and terms do not order the two branches. So
         // replicas that continue the last run define the members, however new another log looks.
         let mut logs = cluster.logs(|id| self.listing.listed.contains(&id));
@@ -192,8 +303,12 @@ impl Situation<'_> {
         // Only a voter's log counts. A leader that has removed itself may be the only replica with
         // that entry, and then the others need its vote.
         let voters = logs.iter().filter(|(id, log)| log.members.is_voter(**id));
-        let (&voter, &newest) = voters.max_by_key(|(_, log)| log.last)?;
+        let (&voter, &newest) = voters
+            .max_by_key(|(_, log)| log.last)
+            .ok_or(Refusal::NoMajority)?;
         let mut plan = self.choose_replicas(cluster, voter, newest, &may_start);
+        let outdated = outdated_majority(&cluster.logs(|id| plan.started.contains(&id)));
+        plan.leave_out(&outdated, newest);
         plan.bootstrapped = self.founders_to_bootstrap(cluster, &plan);
 
         let logs = cluster.logs(|id| plan.started.contains(&id));
@@ -203,9 +318,16 @@ impl Situation<'_> {
         }
         let other_voters = |id| plan.bootstrapped.contains(&id) || plan.awaited.contains(&id);
         if !can_elect(&logs, other_voters) || self.has_blank_majority(newest, &plan) {
-            return None;
+            return Err(if outdated.is_empty() {
+                Refusal::NoMajority
+            } else {
+                Refusal::OutdatedMajority
+            });
         }
         plan.removed = &(&self.past_ids() - &plan.started) - &plan.withheld;
+        plan.removed_voters = &plan.removed & &self.listing.removed;
+        plan.removed_voters
+            .retain(|id| newest.members.is_voter(*id));
         if !self.listing.is_recorded {
             // It is unknown which replicas the last run had.
             plan.retired.clear();
@@ -220,8 +342,13 @@ impl Situation<'_> {
             })
             .map(|(id, _)| id)
             .collect();
+        plan.started_by_user = &plan.unused - &plan.withheld;
+        plan.started_by_user.retain(|id| {
+            let is_member = newest.members.contains(*id) && cluster.directory_of(*id).is_some();
+            is_member && !self.listing.names(*id)
+        });
         plan.loss = self.loss(cluster, &plan.started);
-        Some(plan)
+        Ok(plan)
     }
 
     /// Whether these `logs` of listed replicas have the members of the last run, and can elect a leader.
@@ -279,15 +406,6 @@ impl Situation<'_> {
                     plan.logged_addresses
                         .extend(address.map(|address| (id, address.to_owned())));
                 }
-            }
-        }
-        for id in outdated_majority(&cluster.logs(|id| plan.started.contains(&id))) {
-            plan.started.remove(&id);
-            if members.contains_key(&id) {
-                plan.withheld.insert(id);
-            } else {
-                plan.logged_addresses.remove(&id);
-                plan.retired.insert(id);
             }
         }
         plan

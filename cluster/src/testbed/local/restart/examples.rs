@@ -1,6 +1,6 @@
 //! Tests the decision in states that `model.rs` lacks, such as corrupt logs and unfinished changes.
 
-use super::decision::{Listing, decide};
+use super::decision::{Listing, Refusal, decide};
 use super::directory::{Directories, Directory, LogEnd};
 use super::remedy;
 use crate::log::Identity;
@@ -72,7 +72,7 @@ fn started<const N: usize>(
     listing: &Listing,
     directories: [(NodeId, Directory); N],
 ) -> Option<Vec<NodeId>> {
-    let plan = decide(listing, &named(directories))?;
+    let plan = decide(listing, &named(directories)).ok()?;
     Some(plan.started.into_iter().collect())
 }
 
@@ -310,9 +310,68 @@ fn removed_replicas_with_longer_logs_do_not_displace_a_restored_cluster_that_has
 fn without_the_file_only_a_running_member_is_awaited() {
     let directories = named([(1, directory(OLD, 10, &[1, 2]))]);
     let mut listing = Listing::new(None, 1);
-    assert_eq!(decide(&listing, &directories), None);
+    assert_eq!(decide(&listing, &directories), Err(Refusal::NoMajority));
     listing.running_elsewhere.insert(2);
     let plan = decide(&listing, &directories).unwrap();
     assert_eq!((plan.started, plan.awaited), ([1].into(), [2].into()));
     assert!(!plan.removed.contains(&2));
+}
+
+#[test]
+fn a_refusal_has_its_reason() {
+    let old = directory(OLD, 20, &[1, 2, 3]);
+    let corrupt = Directory {
+        log: Err("corrupt".to_owned()),
+        met: [].into(),
+        ..old.clone()
+    };
+    let mut misnamed = named([(1, old.clone()), (2, old.clone())]);
+    let second = misnamed.remove(&2).unwrap();
+    misnamed.insert(3, second);
+    let recovered = |name: &str, id| (id, directory(name, 20, &[id]));
+    let emptied_majority = |third| named([(1, bootstrapped(2)), (2, bootstrapped(1)), (3, third)]);
+    let after_change = directory(OLD, 22, &[1, 2, 3, 4]);
+    for (directories, reason) in [
+        (named([(1, old.clone())]), Refusal::NoMajority),
+        (misnamed, Refusal::Misnamed),
+        (
+            named([recovered(RECOVERED, 1), recovered("c.recovered-2", 2)]),
+            Refusal::SeparateClusters,
+        ),
+        (emptied_majority(old.clone()), Refusal::BootstrappedTwice),
+        (emptied_majority(corrupt), Refusal::Stranger),
+        (
+            named([(1, old.clone()), (2, old), (3, after_change)]),
+            Refusal::OutdatedMajority,
+        ),
+    ] {
+        assert_eq!(decide(&known(&[], &[]), &directories), Err(reason));
+    }
+    let reset = decide(&known(&[4, 5], &[2, 3]), &named([]));
+    assert_eq!(reset, Err(Refusal::TooFewFounders));
+}
+
+#[test]
+fn only_the_directory_of_a_member_is_left_for_the_user_to_start() {
+    let member = directory(OLD, 20, &[1, 2, 4]);
+    let started_by_user = |id, directory| {
+        let directories = named([(1, member.clone()), (2, member.clone()), (id, directory)]);
+        let plan = decide(&known(&[], &[3]), &directories).unwrap();
+        assert_eq!(plan.unused, [id].into());
+        !plan.started_by_user.is_empty()
+    };
+    assert!(started_by_user(4, member.clone()));
+    assert!(!started_by_user(5, member.clone()));
+    assert!(!started_by_user(4, directory("other", 20, &[4])));
+}
+
+#[test]
+fn a_removed_founder_is_named_as_long_as_it_is_a_voter_of_the_empty_cluster() {
+    let reset = decide(&known(&[4], &[3]), &named([])).unwrap();
+    assert_eq!(reset.removed_voters, [3].into());
+    let listing = known(&[4], &[3, 4]);
+    let again = named([(1, bootstrapped(2)), (2, bootstrapped(1))]);
+    assert_eq!(decide(&listing, &again).unwrap().removed_voters, [3].into());
+    let shrunk = named([1, 2].map(|id| (id, directory(OLD, 20, &[1, 2]))));
+    assert_eq!(decide(&listing, &shrunk).unwrap().removed_voters, [].into());
 }

@@ -66,7 +66,7 @@ fn after(world: &World, step: Step) -> Option<World> {
 }
 
 fn plan(world: &World) -> Option<Plan> {
-    decide(&world.listing, &world.files())
+    decide(&world.listing, &world.files()).ok()
 }
 
 fn require(holds: bool, rule: &'static str) -> Result<(), &'static str> {

@@ -28,7 +28,7 @@ use std::path::Path;
 pub(super) use decision::{Listing, Plan};
 pub(super) use wording::RESTORE_ADVICE;
 
-use decision::Loss;
+use decision::{Loss, Refusal};
 use directory::Directories;
 
 use super::ports::LOOPBACK;
@@ -50,24 +50,35 @@ pub(super) fn plan(data_dir: &Path, mut listing: Listing) -> Result<Option<Plan>
     if !listing.is_recorded {
         listing.running_elsewhere = running_elsewhere(&directories);
     }
-    let Some(plan) = decision::decide(&listing, &directories) else {
-        // This also reads the checkpoints, which would slow down a start that succeeds.
-        let mut recoverable: Vec<_> = directories.keys().copied().collect();
-        recoverable.retain(|id| Survivor::open(&layout::replica_dir(data_dir, *id)).is_ok());
-        let remedies = remedy::find_all(&listing, &directories, &recoverable);
-        let refusal = wording::refusal(data_dir, &directories, &remedies);
-        return Err(LocalError::NotServing(refusal));
-    };
+    let plan = decision::decide(&listing, &directories)
+        .map_err(|reason| refuse(data_dir, &listing, &directories, reason))?;
     for warning in wording::warnings(data_dir, &directories, &plan) {
         crate::say!("⚠ {warning}");
     }
     for id in &plan.superseded {
         crate::say!("{}", wording::superseded(data_dir, *id));
     }
+    for id in &plan.started_by_user {
+        crate::say!("{}", wording::started_by_user(*id));
+    }
     if plan.loss == Some(Loss::EmptyChat) {
         warn_of_stray_logs(data_dir);
     }
     Ok(Some(plan))
+}
+
+/// Returns the error of a refused start, with its remedies.
+fn refuse(
+    data_dir: &Path,
+    listing: &Listing,
+    directories: &Directories,
+    reason: Refusal,
+) -> LocalError {
+    // This also reads the checkpoints, which would slow down a start that succeeds.
+    let mut recoverable: Vec<_> = directories.keys().copied().collect();
+    recoverable.retain(|id| Survivor::open(&layout::replica_dir(data_dir, *id)).is_ok());
+    let remedies = remedy::find_all(listing, directories, &recoverable);
+    LocalError::NotServing(wording::refusal(data_dir, directories, reason, &remedies))
 }
 
 /// The members without a directory whose peer address is in use on this machine.

@@ -69,7 +69,7 @@ fn find(
 /// Whether a start succeeds, and does not pass over the newest log of these `directories`.
 fn starts_newest_log(listing: &Listing, directories: &Directories) -> bool {
     let newest = directories.values().filter_map(last_entry).max();
-    decide(listing, directories).is_some_and(|plan| {
+    decide(listing, directories).is_ok_and(|plan| {
         let mut started = plan.started.iter().filter_map(|id| directories.get(id));
         started.any(|directory| last_entry(directory) == newest)
     })

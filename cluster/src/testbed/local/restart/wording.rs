@@ -1,10 +1,8 @@
 //! The warnings of a start, and the text of a refusal.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::clusters;
-use super::decision::{Loss, Plan};
+use super::decision::{Loss, Plan, Refusal};
 use super::directory::{Directories, Directory};
 use super::remedy::Remedy;
 use crate::raft::NodeId;
@@ -18,24 +16,7 @@ pub(crate) const RESTORE_ADVICE: &str = "restore a backup:
 
 pub(super) fn warnings(data_dir: &Path, directories: &Directories, plan: &Plan) -> Vec<String> {
     let mut warnings = Vec::new();
-    match &plan.loss {
-        Some(Loss::EmptyChat) => warnings.push(format!(
-            "The cluster starts with an empty chat: it was started in {} before, but no replica's \
-             directory there holds any data. If that is not what you want, stop it, and {RESTORE_ADVICE}",
-            data_dir.display()
-        )),
-        Some(Loss::OlderData(returned)) => warnings.push(format!(
-            "The cluster goes back to its earlier members. These replicas had been removed, and \
-             start again: {}. The messages written since their removal are missing, including those \
-             of a recovered cluster that ran without them.",
-            list(returned)
-        )),
-        Some(Loss::Recovered(numbers)) => warnings.push(format!(
-"The messages of a recovered cluster are missing. It is in {}, but the replicas from \
-             before the recovery start, because cluster.json is lost and they may have run last.",
-list(numbers.iter().map(|number| format!("node-{number}")))
-)),
-None => {} }
+    warnings.extend(plan.loss.iter().map(|loss| loss_warning(data_dir, loss)));
     if !plan.awaited.is_empty() {
         warnings.push(format!(
             "The cluster has no majority without these members, which have no directory here: {}. \
@@ -44,7 +25,7 @@ None => {} }
             list(&plan.awaited)
         ));
     }
-    let unused = &plan.unused - &plan.superseded;
+    let unused = &(&plan.unused - &plan.superseded) - &plan.started_by_user;
     if !unused.is_empty() {
         let mut warning = "The cluster does not use these directories, so it does not serve \
                            messages that only they hold:"
@@ -58,6 +39,35 @@ None => {} }
         warnings.push(warning);
     }
     warnings
+}
+
+fn loss_warning(data_dir: &Path, loss: &Loss) -> String {
+    match loss {
+        Loss::EmptyChat => format!(
+            "The cluster starts with an empty chat: it was started in {} before, but no \
+             replica's directory there holds any data. If that is not what you want, stop it, \
+             and {RESTORE_ADVICE}",
+            data_dir.display()
+        ),
+        Loss::OlderData(returned) => format!(
+            "The cluster goes back to its earlier members. These replicas had been removed, and \
+             start again: {}. The messages written since their removal are missing, including \
+             those of a recovered cluster that ran without them.",
+            list(returned)
+        ),
+        Loss::Recovered(numbers) => format!(
+            "The messages of a recovered cluster are missing. It is in {}, but the replicas from \
+             before the recovery start, because cluster.json is lost and they may have run last.",
+            list(numbers.iter().map(|number| format!("node-{number}")))
+        ),
+    }
+}
+
+pub(super) fn started_by_user(id: NodeId) -> String {
+    format!(
+        "Replica {id}, in node-{id}, is a member that you start yourself. Unless it runs already, \
+         start it with `telegraft node`, as before."
+    )
 }
 
 pub(super) fn superseded(data_dir: &Path, id: NodeId) -> String {
@@ -78,11 +88,16 @@ pub(super) fn stray_log(path: &Path) -> String {
     )
 }
 
-pub(super) fn refusal(data_dir: &Path, directories: &Directories, remedies: &[Remedy]) -> String {
+pub(super) fn refusal(
+    data_dir: &Path,
+    directories: &Directories,
+    reason: Refusal,
+    remedies: &[Remedy],
+) -> String {
     let mut text = format!(
         "the cluster in {} does not start, and nothing was changed. {}",
         data_dir.display(),
-        reason(directories)
+        reason_text(reason)
     );
     for (number, directory) in directories {
         text += &describe(data_dir, *number, directory);
@@ -123,28 +138,26 @@ pub(super) fn refusal(data_dir: &Path, directories: &Directories, remedies: &[Re
     text
 }
 
-fn reason(directories: &Directories) -> &'static str {
-    let is_misnamed = |(number, directory): (&NodeId, &Directory)| {
-        directory.owner().is_some_and(|owner| owner != *number)
-    };
-    let mut clusters = clusters::group(directories);
-    clusters.retain(|cluster| cluster.directories.values().any(|found| found.has_data()));
-    let ids: BTreeSet<&str> = clusters.iter().map(|cluster| cluster.id).collect();
-    let mut logs = clusters.iter().map(|cluster| cluster.logs(|_| true));
-    if directories.is_empty() {
-        "No replica's directory is left, and too few of its first replicas are still members to \
-         begin an empty chat."
-    } else if ids.len() > 1 {
-        "Its directories belong to separate clusters:"
-    } else if clusters.len() > 1 {
-        "Its directories belong to separate clusters, which were bootstrapped with the same id:"
-    } else if directories.iter().any(is_misnamed) {
-        "A directory has the name of another replica:"
-    } else if logs.any(|logs| !clusters::outdated_majority(&logs).is_empty()) {
-        "No majority of the voters has its latest data. Some directories are older copies, which could \
-         elect a leader that lacks the newer messages:"
-    } else {
-        "No majority of the voters has its data:"
+fn reason_text(reason: Refusal) -> &'static str {
+    match reason {
+        Refusal::TooFewFounders => {
+            "No replica's directory is left, and too few of its first replicas are still members \
+             to begin an empty chat."
+        }
+        Refusal::SeparateClusters => "Its directories belong to separate clusters:",
+        Refusal::BootstrappedTwice => {
+            "Its directories belong to separate clusters, which were bootstrapped with the same id:"
+        }
+        Refusal::Stranger => {
+            "The replicas that could start have never met another one that has data, so they may \
+             have lost their own:"
+        }
+        Refusal::Misnamed => "A directory has the name of another replica:",
+        Refusal::OutdatedMajority => {
+            "No majority of the voters has its latest data. Some directories are older copies, \
+             which could elect a leader that lacks the newer messages:"
+        }
+        Refusal::NoMajority => "No majority of the voters has its data:",
     }
 }
 

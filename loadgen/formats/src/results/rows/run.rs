@@ -246,6 +246,12 @@ impl RunRow {
         self.audit.as_str().contains(AuditResult::STILL_WRITING)
     }
 
+    /// Whether the audit was not possible because replacements left no quorum.
+    #[doc(hidden)]
+    pub fn has_lost_quorum_for_good(&self) -> bool {
+        self.audit.as_str().contains(AuditResult::NO_QUORUM)
+    }
+
     /// Whether a replica's disk was full during the run. Its writes then failed, whatever the load.
     #[doc(hidden)]
     pub fn has_full_disk(&self) -> bool {
