@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::testbed::timer::Timer;
@@ -186,13 +187,12 @@ impl Retry {
     }
 
     /// Runs `attempt` until its deadline at most.
-    pub(super) async fn with_timeout<T>(
+    pub(super) fn with_timeout<T>(
         &self,
         attempt: impl Future<Output = Result<T, Trouble>>,
-    ) -> Result<T, Trouble> {
+    ) -> impl Future<Output = Result<T, Trouble>> {
         timeout_at(self.attempt_deadline, attempt)
-            .await
-            .unwrap_or(Err(Trouble::Timeout))
+            .map(|result| result.unwrap_or(Err(Trouble::Timeout)))
     }
 
     /// Pauses after a failed attempt.
