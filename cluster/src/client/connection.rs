@@ -6,7 +6,7 @@
 use std::error::Error;
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
-use std::task::{Context, Poll, Waker, ready};
+use std::task::{Context, Poll, Waker};
 use std::{io, mem};
 
 use bytes::Bytes;
@@ -16,7 +16,7 @@ use hyper::body::{Body as _, Incoming};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::http::response;
 use hyper_util::rt::TokioIo;
-use tokio::task::coop::{poll_proceed, unconstrained};
+use tokio::task::coop::unconstrained;
 
 use super::{MAX_ANSWER_BYTES, Server};
 use crate::env::Stream;
@@ -72,8 +72,6 @@ impl Connection {
         let mut is_first_poll = true;
         let io = &mut self.io;
         poll_fn(|context| {
-            // Without a budget, hyper would miss that the server has closed the connection, and count the request as sent.
-            drop(ready!(poll_proceed(context)));
             // Usually the response has arrived. Reading it without a waker leaves none in the channels, where it would
             // wake this task again in vain.
             let no_waker = &mut Context::from_waker(Waker::noop());
