@@ -5,6 +5,7 @@ use std::path::Path;
 
 use telegraft_analysis::report;
 use telegraft_analysis::report::query::{PlotLayout, TableFormat, TableLayout};
+use telegraft_formats::results::ProbeRow;
 use telegraft_test_support::set_cells;
 
 use crate::fixtures::probes;
@@ -383,4 +384,38 @@ fn a_small_plot_leaves_the_lowest_failing_rate_to_the_caption() {
         printed.contains("lowest failing rate was 1,000 ops/s"),
         "{printed}"
     );
+}
+
+#[test]
+fn a_row_that_pools_probes_which_disagreed_has_an_explanation() {
+    let dir = tempfile::tempdir().unwrap();
+    probes(dir.path(), &THREE_SEARCHES);
+    let mut reader = csv::Reader::from_path(dir.path().join("find-max.csv")).unwrap();
+    let rows: Vec<ProbeRow> = reader.deserialize().map(Result::unwrap).collect();
+    let at_result = || rows.iter().filter(|row| row.rate_per_s == 700.0);
+    let missed = at_result().filter(|row| !row.meets).count();
+    let count = format!("{missed} of {} valid probes", at_result().count());
+
+    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    draft.write(dir.path()).unwrap();
+    let layout = TableLayout {
+        metrics: vec!["p99".to_owned()],
+        ..TableLayout::default()
+    };
+    let table = query(dir.path()).table(&layout).unwrap().bytes;
+    let mut outputs = vec![draft.styled_summary(""), String::from_utf8(table).unwrap()];
+    for table in ["summary.md", "latency.md", "latency-typical.tex"] {
+        outputs.push(fs::read_to_string(dir.path().join("tables").join(table)).unwrap());
+    }
+    for text in outputs {
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let (_, rest) = text.split_once(&count).expect(&text);
+        let (name, reason) = rest.split_once("missed the SLO.").expect(&text);
+        assert!(name.contains("700"), "{text}");
+        assert!(reason.contains("judges each probe separately"), "{text}");
+    }
+
+    let agreeing = tempfile::tempdir().unwrap();
+    probes(agreeing.path(), &THREE_SEARCHES[..6]);
+    assert!(!markdown(&[agreeing.path()]).contains("each probe separately"));
 }

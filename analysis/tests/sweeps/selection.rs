@@ -285,6 +285,30 @@ fn the_faults_that_cost_the_quorum_are_named_in_words() {
 }
 
 #[test]
+fn five_faults_share_one_chart_and_the_files_of_its_parts_remain() {
+    let dir = tempfile::tempdir().unwrap();
+    let outages_ms = [110.0, 120.0, 130.0, 140.0, 150.0];
+    let paths: Vec<PathBuf> = (50..)
+        .zip(outages_ms)
+        .map(|(at_ms, ms)| crashes(dir.path(), &format!("at-{at_ms}"), &[("leader", at_ms)], ms))
+        .collect();
+    let out = dir.path().join("out");
+    let text = report::write_all(&paths, &out).unwrap().markdown;
+    assert_eq!(text.matches("(plots/failover-fault").count(), 1, "{text}");
+    let whole = fs::read_to_string(out.join("plots/failover-fault.svg")).unwrap();
+    for (at_ms, ms) in (50..).zip(outages_ms) {
+        let bar = format!("{ms} [{ms}, {ms}] at kill leader at {at_ms}ms");
+        assert!(whole.contains(&bar), "{bar}: {whole}");
+        assert!(whole.contains(&format!(">{at_ms}ms<")), "{whole}");
+    }
+    let part = fs::read_to_string(out.join("plots/failover-fault-2.svg")).unwrap();
+    assert!(
+        part.contains("at 54ms") && !part.contains("at 50ms"),
+        "{part}"
+    );
+}
+
+#[test]
 fn several_experiments_each_have_a_finding_from_their_own_trials() {
     let dir = tempfile::tempdir().unwrap();
     let size = |replicas, sends| {
@@ -359,5 +383,6 @@ fn a_point_from_another_directory_or_build_is_drawn_but_gets_no_ratio() {
         assert!(!text.contains("→ 7"), "{text}");
         let plot = fs::read_to_string(out.join("plots/throughput-clients.svg")).unwrap();
         assert!(plot.contains(">7<"), "{plot}");
+        assert!(plot.contains("from another"), "{plot}");
     }
 }

@@ -94,9 +94,10 @@ pub(crate) fn explanations(
 }
 
 impl Figure {
-    /// Whether the plot has no data, and its caption reports no failure.
+    /// Whether the plot has nothing for readers: it is superseded, or it has no data and its caption
+    /// reports no failure.
     pub(crate) fn is_blank(&self) -> bool {
-        self.drawing.is_blank && !self.caption.is_marked()
+        self.is_superseded || (self.drawing.is_blank && !self.caption.is_marked())
     }
 }
 

@@ -10,6 +10,8 @@ pub(crate) const WIDTH: usize = 80;
 pub(crate) struct Text {
     spans: Vec<Span>,
     is_marked: bool,
+    /// See [`Text::table_reference`].
+    referenced_table: Option<TableId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,13 +58,14 @@ impl Text {
         Text {
             spans,
             is_marked: source.contains(MARK),
+            referenced_table: None,
         }
     }
 
     fn from_span(span: Span) -> Self {
         Text {
             spans: vec![span],
-            is_marked: false,
+            ..Text::default()
         }
     }
 
@@ -91,6 +94,24 @@ impl Text {
     /// Creates the title of a table on the same page.
     pub(crate) fn table(id: TableId) -> Self {
         Text::from_span(Span::Table(id))
+    }
+
+    /// Names the table that stands in place of a finding, with its file. Pages link to it instead.
+    pub(crate) fn table_reference(id: TableId) -> Self {
+        let sentence = format!(
+            "See the table “{}” (tables/{}.md, written by telegraft report).",
+            id.title(),
+            <&str>::from(id)
+        );
+        Text {
+            referenced_table: Some(id),
+            ..Text::plain(sentence)
+        }
+    }
+
+    /// Returns the table whose [`Text::table_reference`] this is.
+    pub(crate) fn referenced_table(&self) -> Option<TableId> {
+        self.referenced_table
     }
 
     /// Removes spaces at the beginning.
@@ -164,6 +185,7 @@ impl Text {
     pub(crate) fn then(mut self, more: Text) -> Self {
         self.spans.extend(more.spans);
         self.is_marked |= more.is_marked;
+        self.referenced_table = None;
         self
     }
 

@@ -6,7 +6,7 @@ macro_rules! tables {
     ($($id:ident: $title:literal,)*) => {
         /// A table that a report can have. ⚠ The variant's name gives the file name, the JSON key,
         /// the LaTeX label and the key in write-ups, so it never changes. The title may.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::EnumString, strum::IntoStaticStr, strum::VariantArray)]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::EnumString, strum::IntoStaticStr)]
         #[strum(serialize_all = "kebab-case")]
         pub(crate) enum TableId { $($id),* }
 

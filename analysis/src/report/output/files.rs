@@ -194,6 +194,7 @@ mod tests {
             pdf: plot.pdf,
             drawing: plot.drawing,
             command: String::new(),
+            is_superseded: false,
         }]);
         Document {
             title: String::new(),

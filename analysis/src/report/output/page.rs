@@ -1,7 +1,6 @@
 //! What `report.html` and `report.md` show of a document.
 
 use crate::report::document::{Block, Document, Figure, Section, Table, TableId, Text};
-use crate::report::wording::effects::referenced_table;
 
 /// Arranges a document for HTML and Markdown. A plot that repeats an earlier one is replaced by
 /// its file name, and an answer that names a table's file links to the table instead.
@@ -27,7 +26,7 @@ fn link_tables(blocks: &mut [Block], sections: &mut [Section], tables: &[TableId
             _ => Vec::new(),
         };
         for answer in answers {
-            let Some(id) = referenced_table(&answer.content()) else {
+            let Some(id) = answer.referenced_table() else {
                 continue;
             };
             *answer = if tables.contains(&id) {

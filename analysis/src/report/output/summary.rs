@@ -39,7 +39,7 @@ impl Summary {
         let answers: Vec<_> = self
             .answers
             .iter()
-            .map(|answer| (answer.label(), &*answer.text))
+            .map(|answer| (answer.question.label(), answer.text.clone()))
             .collect();
         let text = paragraphs(&[
             self.styled_verdict() + &warnings(&self.warnings),
@@ -77,7 +77,7 @@ impl Summary {
             .facts
             .iter()
             .filter(|fact| fact.label != Label::Ceiling || has_ceiling)
-            .map(|fact| (fact.label.to_string(), &*fact.text))
+            .map(|fact| (fact.label.to_string(), fact.text.clone()))
             .collect();
         paragraphs(&[
             self.styled_verdict() + &warnings(above),
@@ -160,7 +160,7 @@ fn warnings(texts: &[String]) -> String {
 
 /// Returns a list with the labels in a column of their own. A label that repeats the one above is
 /// left out.
-fn labelled(items: &[(String, &str)], style: Style) -> String {
+fn labelled(items: &[(String, String)], style: Style) -> String {
     let widths = items.iter().map(|(label, _)| label.len() + 1);
     let indent = " ".repeat(widths.fold(MIN_LABEL_WIDTH, usize::max));
     let mut list = String::new();

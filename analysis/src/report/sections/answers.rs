@@ -12,10 +12,10 @@ pub struct Answer {
     pub text: String,
 }
 
-impl Answer {
-    /// Returns a word for its question.
-    pub(crate) fn label(&self) -> String {
-        match self.question {
+impl Question {
+    /// Returns a word for the question.
+    pub(crate) fn label(self) -> String {
+        match self {
             Question::Speed => "Throughput".to_owned(),
             Question::Limit => "Capacity".to_owned(),
             Question::Conditions => "Overhead".to_owned(),

@@ -128,19 +128,24 @@ fn links(context: &Context<'_>, sections: &[Section], has_several_experiments: b
     if findings.len() > MAX_FINDINGS {
         findings.clear();
     }
-    let mut answers: Vec<(&str, String)> = Vec::new();
+    let mut answers: Vec<(&str, Text)> = Vec::new();
     if !has_several_experiments {
         answers.extend(
             findings
                 .iter()
-                .map(|finding| (finding.anchor, finding.text())),
+                .map(|finding| (finding.anchor, Text::plain(finding.text()))),
         );
     }
     if !context.is_sweep() {
-        for Headline { anchor, answer } in topics::headlines(context) {
+        for Headline {
+            anchor,
+            question,
+            text,
+        } in topics::headlines(context)
+        {
             let is_stated = findings.iter().any(|finding| finding.anchor == anchor);
-            if answer.question != Question::Limit && !is_stated {
-                answers.push((anchor, answer.text));
+            if question != Question::Limit && !is_stated {
+                answers.push((anchor, text));
             }
         }
     }
@@ -148,14 +153,14 @@ fn links(context: &Context<'_>, sections: &[Section], has_several_experiments: b
     answers.into_iter().map(link).collect()
 }
 
-fn link_to_section(anchor: &str, text: String, sections: &[Section]) -> Link {
+fn link_to_section(anchor: &str, text: Text, sections: &[Section]) -> Link {
     let section = sections
         .iter()
         .find(|section| section.anchor == anchor)
         .expect("each answer is that of a topic");
     Link {
         section: (section.anchor.clone(), section.title.clone()),
-        text: Text::plain(text),
+        text,
     }
 }
 

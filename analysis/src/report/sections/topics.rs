@@ -14,7 +14,6 @@ use crate::groups::metric::Metric;
 use crate::lists::distinct;
 use crate::report::document::{Block, Figure, Section, Table, TableId, Text};
 use crate::report::wording::context::Context;
-use crate::report::wording::effects::table_reference;
 use crate::report::wording::phrases::capitalized;
 use crate::report::wording::varied::Varied;
 
@@ -33,7 +32,21 @@ struct Topic {
 }
 
 /// An answer with its rank in the summary.
-type Ranked = (Rank, Answer);
+struct Ranked {
+    rank: Rank,
+    question: Question,
+    text: Text,
+}
+
+impl Ranked {
+    fn new(rank: Rank, question: Question, text: Text) -> Self {
+        Ranked {
+            rank,
+            question,
+            text,
+        }
+    }
+}
 
 /// The order of the answers in the summary. Answers of equal rank keep the order of their topics.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -103,7 +116,7 @@ const TOPICS: [Topic; 11] = [
             let rank = setting_rank(all_systems, Setting::Replicas);
             if are_replicas_a_setting(context) {
                 let text = sweep::effects::answer(context, Setting::Replicas);
-                return ranked(rank, Question::Replicas, [text]);
+                return vec![Ranked::new(rank, Question::Replicas, text)];
             }
             ranked(rank, Question::Replicas, replicas::answer(context))
         },
@@ -235,7 +248,7 @@ const TOPICS: [Topic; 11] = [
             let rank = setting_rank(all_systems, Setting::System);
             if all_systems.is_sweep() && rank != Rank::Normal {
                 let text = sweep::effects::answer(all_systems, Setting::System);
-                return ranked(rank, Question::Systems, [text]);
+                return vec![Ranked::new(rank, Question::Systems, text)];
             }
             ranked(rank, Question::Systems, systems::answer(all_systems))
         },
@@ -258,11 +271,8 @@ const TOPICS: [Topic; 11] = [
 
 fn speed_answers(context: &Context<'_>) -> Vec<Ranked> {
     let mut answers = if context.is_sweep() {
-        ranked(
-            Rank::Peak,
-            Question::Speed,
-            [table_reference(TableId::Results)],
-        )
+        let text = Text::table_reference(TableId::Results);
+        vec![Ranked::new(Rank::Peak, Question::Speed, text)]
     } else {
         ranked(Rank::Normal, Question::Speed, speed::answer(context))
     };
@@ -277,7 +287,7 @@ fn settings_answers(context: &Context<'_>, all_systems: &Context<'_>) -> Vec<Ran
     for varied in context.swept().filter(|varied| varied.is_general_setting()) {
         let rank = setting_rank(all_systems, varied.setting);
         let text = sweep::effects::answer(context, varied.setting);
-        answers.extend(ranked(rank, Question::Sweep, [text]));
+        answers.push(Ranked::new(rank, Question::Sweep, text));
     }
     let workloads = speed::by_workload(context);
     answers.extend(ranked(Rank::Normal, Question::Workload, workloads));
@@ -297,20 +307,21 @@ fn settings_answers(context: &Context<'_>, all_systems: &Context<'_>) -> Vec<Ran
 #[derive(Clone, Debug)]
 pub(crate) struct Headline {
     pub(crate) anchor: &'static str,
-    pub(crate) answer: Answer,
+    pub(crate) question: Question,
+    pub(crate) text: Text,
 }
 
 impl Headline {
     /// Returns a label and the text beside it. Some topics share a [`Question`], because a new
     /// variant would break that public enum.
-    pub(crate) fn labelled(&self) -> (String, &str) {
+    pub(crate) fn labelled(&self) -> (String, String) {
         let label = match self.anchor {
             "places" => "Placement".to_owned(),
             "growth" => "Membership".to_owned(),
             "actors" | "elections" => capitalized(self.anchor),
-            _ => self.answer.label(),
+            _ => self.question.label(),
         };
-        (label, &self.answer.text)
+        (label, self.text.content())
     }
 }
 
@@ -318,10 +329,23 @@ impl Headline {
 pub(super) fn headlines(context: &Context<'_>) -> Vec<Headline> {
     let mut all = Vec::new();
     for (&Topic { anchor, .. }, answers) in TOPICS.iter().zip(answers_by_topic(context)) {
-        let answers = answers
-            .into_iter()
-            .filter(|(rank, ..)| *rank != Rank::Detail);
-        all.extend(answers.map(|(rank, answer)| (rank, Headline { anchor, answer })));
+        for Ranked {
+            rank,
+            question,
+            text,
+        } in answers
+        {
+            if rank != Rank::Detail {
+                all.push((
+                    rank,
+                    Headline {
+                        anchor,
+                        question,
+                        text,
+                    },
+                ));
+            }
+        }
     }
     all.sort_by_key(|(rank, ..)| *rank);
     all.into_iter().map(|(_, headline)| headline).collect()
@@ -331,7 +355,11 @@ pub(super) fn headlines(context: &Context<'_>) -> Vec<Headline> {
 /// several are joined.
 pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
     let mut answers: Vec<Answer> = Vec::new();
-    for Headline { answer, .. } in headlines(context) {
+    for Headline { question, text, .. } in headlines(context) {
+        let answer = Answer {
+            question,
+            text: text.content(),
+        };
         let earlier = answers
             .iter_mut()
             .find(|earlier| earlier.question == answer.question);
@@ -350,9 +378,7 @@ pub(super) fn sections(context: &Context<'_>) -> Vec<Section> {
     let mut sections = Vec::new();
     for (topic, answers) in TOPICS.iter().zip(answers_by_topic(context)) {
         let mut section = Section::question(topic.anchor, topic.title);
-        let texts = answers
-            .into_iter()
-            .map(|(_, answer)| Text::plain(answer.text));
+        let texts = answers.into_iter().map(|answer| answer.text);
         section
             .blocks
             .extend(distinct(texts).into_iter().map(Block::Answer));
@@ -376,7 +402,7 @@ pub(crate) fn is_topic(section: &Section) -> bool {
 
 fn answers_by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
     let mut all = TOPICS.map(|topic| (topic.answers)(context.subject_only(), context));
-    let is_exclusive = |(rank, ..): &Ranked| *rank == Rank::Exclusive;
+    let is_exclusive = |answer: &Ranked| answer.rank == Rank::Exclusive;
     if all.iter().flatten().any(is_exclusive) {
         for answers in &mut all {
             answers.retain(is_exclusive);
@@ -384,10 +410,10 @@ fn answers_by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
     }
     if context.is_sweep() {
         for (topic, answers) in TOPICS.iter().zip(&mut all) {
-            for (rank, answer) in answers {
+            for answer in answers {
                 // The other answers describe a main configuration, which a sweep lacks.
                 let is_on_swept_setting = matches!(
-                    rank,
+                    answer.rank,
                     Rank::Swept {
                         is_follow_up: false,
                         ..
@@ -396,7 +422,7 @@ fn answers_by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
                 let is_table_blank =
                     topic.table == TableId::Failover && failover::table(context).is_blank();
                 if !is_on_swept_setting && answer.question != Question::Limit && !is_table_blank {
-                    answer.text = table_reference(topic.table);
+                    answer.text = Text::table_reference(topic.table);
                 }
             }
         }
@@ -405,7 +431,7 @@ fn answers_by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
 }
 
 fn ranked(rank: Rank, question: Question, texts: impl IntoIterator<Item = String>) -> Vec<Ranked> {
-    let answer = |text| (rank, Answer { question, text });
+    let answer = |text| Ranked::new(rank, question, Text::plain(text));
     texts.into_iter().map(answer).collect()
 }
 
@@ -424,7 +450,7 @@ fn add_table_as_answer(section: &mut Section, table: Table) {
         && !table.is_blank()
         && section.sentences().next().is_none()
     {
-        section.list(vec![Text::plain(table_reference(id))]);
+        section.list(vec![Text::table_reference(id)]);
     }
     section.table(table);
 }

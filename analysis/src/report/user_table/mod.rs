@@ -210,9 +210,7 @@ fn add_effects(
         terminal_blocks.push(Block::List(vec![Text::plain(&finding)]));
         lead.list(vec![Text::plain(finding)]);
     } else {
-        lead.list(vec![Text::plain(effects::table_reference(
-            TableId::Effects,
-        ))]);
+        lead.list(vec![Text::table_reference(TableId::Effects)]);
     }
     lead.table(whole);
 }

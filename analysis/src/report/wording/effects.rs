@@ -14,7 +14,6 @@ use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::Number;
 use crate::report::document::{Cell, Column, Doubt, MARK, OutputKind, Shown, Table, TableId, Text};
 use crate::stats::{self, Estimate, LogMean, any_is_significant};
-use strum::VariantArray;
 
 /// A peak or trough that exceeds both ends of its curve by this factor is shown without a test.
 const MIN_PEAK_FACTOR: f64 = 1.2;
@@ -494,19 +493,4 @@ pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
     let [from, to] = row.labels();
     let finding = format!("Changing {setting} from {from} to {to} {effect}{remarks}.");
     (finding.split_whitespace().count() <= MAX_WORDS).then_some(finding)
-}
-
-/// Returns the table whose [`table_reference`] an answer is.
-pub(crate) fn referenced_table(answer: &str) -> Option<TableId> {
-    let mut ids = TableId::VARIANTS.iter().copied();
-    ids.find(|id| table_reference(*id) == answer)
-}
-
-/// Names the table that stands in place of a finding, with its file. Pages link to it instead.
-pub(crate) fn table_reference(table: TableId) -> String {
-    format!(
-        "See the table “{}” (tables/{}.md, written by telegraft report).",
-        table.title(),
-        <&str>::from(table)
-    )
 }

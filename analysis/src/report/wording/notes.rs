@@ -32,10 +32,22 @@ pub(crate) fn facts(group: &Group<'_>, name: String) -> RowFacts {
         loses_leader: group.has_elections() || faults.any(|fault| fault.lost_leader),
         election_timeout_ms: config.election_min_ms.zip(config.election_max_ms),
         has_own_election_timeout: Setting::ElectionTimeout.differs_from_default(config),
+        dissenting_probes: dissenting_probes(group),
         steal: group.per_trial(|run| Some(run.config().machine_stolen.unwrap_or_default())),
         has_cpu_limit: config.cpus().is_some(),
         waits_for_ack: waits_for_ack(group),
     }
+}
+
+fn dissenting_probes(group: &Group<'_>) -> usize {
+    let trials = &group.included_runs;
+    if !trials.iter().any(|run| run.met_slo) {
+        return 0;
+    }
+    trials
+        .iter()
+        .filter(|run| run.is_probe && !run.met_slo)
+        .count()
 }
 
 /// Other faults than a pause end a subscription.

@@ -42,6 +42,7 @@ fn document() -> Document {
         pdf: Vec::new(),
         drawing: Default::default(),
         command: String::new(),
+        is_superseded: false,
     }]);
     let mut threats = Section::new("threats", "Threats");
     threats.list(vec![Text::plain("It is small.")]);

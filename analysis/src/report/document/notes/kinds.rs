@@ -31,6 +31,8 @@ pub(crate) enum NoteKind {
     /// An outage is mostly the wait for this timeout, and each system has its own default.
     DifferentElectionTimeouts,
     DefaultElectionTimeout,
+    /// A search judges single probes, but a row pools those of one rate.
+    MixedProbes,
     /// Steal that is too low for a mark still pauses over 1 % of the operations.
     Steal,
     CpuLimit,
@@ -61,6 +63,8 @@ pub(crate) struct RowFacts {
     pub(crate) election_timeout_ms: Option<(u64, u64)>,
     /// Whether the description names the election timeout, because it is not the default.
     pub(crate) has_own_election_timeout: bool,
+    /// How many of the trials are probes that missed the SLO, if others met it. Otherwise 0.
+    pub(crate) dissenting_probes: usize,
     /// The CPU steal of each trial as a fraction of the CPU time. Empty for a row without a load.
     pub(crate) steal: Vec<f64>,
     pub(crate) has_cpu_limit: bool,
@@ -86,6 +90,7 @@ impl NoteKind {
                 &[Table, Plot, Timeline, Comparison, Finding, Answer]
             }
             Self::DefaultElectionTimeout => &[Table, Plot, Timeline, Finding],
+            Self::MixedProbes => &[Table, Plot, SectionTable],
             Self::Steal => &[Table, SectionTable, Comparison, Finding],
             Self::CpuLimit => return output != Caveats,
             Self::DelayedAcks => &[Caveats],
@@ -105,6 +110,9 @@ impl NoteKind {
             Self::DifferentElectionTimeouts | Self::DefaultElectionTimeout => {
                 has(Metric::Outage) || has(Metric::ElectionTime) || output == OutputKind::Timeline
             }
+            Self::MixedProbes => metrics
+                .iter()
+                .any(|metric| matches!(metric, Metric::Response(_))),
             Self::Steal => metrics.iter().any(
                 |metric| matches!(metric, Metric::Response(at) if *at >= Percentile::from(P99)),
             ),
@@ -129,6 +137,7 @@ impl NoteKind {
             Self::ListenerTimeout => listener_timeout(&all)?,
             Self::DifferentElectionTimeouts => in_both(different_election_timeouts(&all)?),
             Self::DefaultElectionTimeout => in_both(default_election_timeout(&all)?),
+            Self::MixedProbes => mixed_probes(&all)?,
             Self::Steal => steal(&having(&all, |row| !row.steal.is_empty()))?,
             Self::CpuLimit => {
                 rows.iter().find(|row| row.has_cpu_limit)?;
@@ -180,6 +189,23 @@ fn names(rows: &[&RowFacts], applies: impl Fn(&RowFacts) -> bool) -> Option<Stri
 fn affected(rows: &[&RowFacts], applies: impl Fn(&RowFacts) -> bool) -> Option<String> {
     let names = names(rows, applies)?;
     Some(text_if(!names.is_empty(), format!(" (affected: {names})")))
+}
+
+fn mixed_probes(rows: &[&RowFacts]) -> Option<Wordings> {
+    let mixed = distinct(having(rows, |row| row.dissenting_probes > 0));
+    mixed.first()?;
+    let counts = mixed.iter().map(|row| {
+        let name = text_if(!row.name.is_empty(), format!(" ({})", row.name));
+        some_of(row.dissenting_probes, row.trials, "valid probe") + &name
+    });
+    Some((
+        format!(
+            "{} missed the SLO. A search judges each probe separately, so a pooled percentile may \
+             exceed the SLO at a rate that met it",
+            listed(counts, "and")
+        ),
+        Some("some points pool probes that met and missed the SLO".to_owned()),
+    ))
 }
 
 fn other_machine(rows: &[&RowFacts]) -> Option<Wordings> {

@@ -37,6 +37,13 @@ enum XAxis<'a> {
     Metric(MetricInfo),
 }
 
+/// How the names below groups of bars are laid out.
+#[derive(Clone, Copy)]
+pub(crate) enum BarNames {
+    OnOneLine,
+    Wrapped,
+}
+
 /// A position on the x axis.
 struct XPosition {
     rows: Vec<Row>,
@@ -118,6 +125,15 @@ impl Arrangement<'_> {
             .collect()
     }
 
+    /// Returns the width at which each group of bars has its name.
+    fn min_width(&self, layout: BarNames) -> f64 {
+        match layout {
+            _ if !self.has_bars() => 0.0,
+            BarNames::OnOneLine => names::width_for(&self.position_names()),
+            BarNames::Wrapped => names::wrapped_width_for(&self.position_names()),
+        }
+    }
+
     /// Labels the rightmost point of each value of a dimension.
     fn point_labels(&self, dimension: &Dimension) -> Vec<String> {
         let value = |position: &XPosition| dimension.shown(position.rows[0]).unwrap_or_default();
@@ -190,13 +206,14 @@ impl<'a> Plotter<'a> {
         self.drop_side_experiments();
         let arranged = self.arrange(&self.selection);
         let width = self.layout.size.map_or(2.0 * WIDTH, |size| size.width);
-        if self.layout.size.is_some() && self.min_width(&arranged) > width {
+        let min_width = arranged.min_width(BarNames::Wrapped);
+        if self.layout.size.is_some() && min_width > width {
             return Err(QueryError::Conflict(format!(
                 "the names on the x axis need a width of {} cm: widen --size, or leave it out",
-                whole_cm(self.min_width(&arranged))
+                whole_cm(min_width)
             )));
         }
-        require_single_part(&self.readable_parts(MAX_SERIES, width))?;
+        require_single_part(&self.readable_parts(MAX_SERIES, width, BarNames::Wrapped))?;
         let mut input = self.input(&arranged);
         if self.legend_names_pooled_outcomes(input.series.len()) {
             self.selection
@@ -239,7 +256,12 @@ impl<'a> Plotter<'a> {
     }
 
     /// Splits the selection into plots whose lines and names of bars stay within these limits.
-    pub(crate) fn readable_parts(&self, max_lines: usize, width: f64) -> Vec<Part> {
+    pub(crate) fn readable_parts(
+        &self,
+        max_lines: usize,
+        width: f64,
+        names: BarNames,
+    ) -> Vec<Part> {
         readable_parts(&self.selection, &|selection| {
             let arranged = self.arrange(selection);
             // Bars differ only in colour, and lines in their dashes too.
@@ -251,24 +273,12 @@ impl<'a> Plotter<'a> {
                 (max_lines + single_points.count()).min(MAX_SERIES)
             };
             match arranged.lines.cut(max_series) {
-                None if self.min_width(&arranged) > width => {
+                None if arranged.min_width(names) > width => {
                     Cut::in_halves(arranged.lines.along?, &selection.rows)
                 }
                 cut => cut,
             }
         })
-    }
-
-    /// Returns the width at which each group of bars has its name. A command must draw all bars in
-    /// one plot, whereas a report can spread them over several.
-    fn min_width(&self, arranged: &Arrangement<'_>) -> f64 {
-        if !arranged.has_bars() {
-            0.0
-        } else if self.selection.is_for_report {
-            names::width_for(&arranged.position_names())
-        } else {
-            names::wrapped_width_for(&arranged.position_names())
-        }
     }
 
     fn arrange(&self, selection: &Selection<'a>) -> Arrangement<'a> {

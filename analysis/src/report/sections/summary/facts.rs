@@ -41,6 +41,8 @@ pub(crate) enum Label {
     Noise,
     #[strum(to_string = "p99")]
     P99,
+    /// Why a row of a search may seem to contradict its result.
+    Probes,
     Omitted,
     /// What the tests under faults do not show.
     Gaps,
@@ -115,6 +117,10 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
         (Label::Delivery, has_delivery.then(|| DELIVERY.to_owned())),
         (Label::Noise, disturbed::short_noise_note(context)),
         (Label::P99, clauses(tail.into_iter().flatten())),
+        (
+            Label::Probes,
+            note(NoteKind::MixedProbes).map(|note| note.long.clone()),
+        ),
         (Label::Omitted, clauses(left_out.into_iter().flatten())),
         (Label::Gaps, clauses(stress::gaps(context))),
         (Label::Notes, backlog::note(context)),

@@ -114,7 +114,7 @@ impl Layout {
         } else {
             let all_headlines = topics::headlines(context);
             for headline in &all_headlines {
-                tables.extend(tables_on(headline.answer.question, context.subject_only()));
+                tables.extend(tables_on(headline.question, context.subject_only()));
             }
             if topics::are_replicas_a_setting(context) {
                 tables.retain(|table| table.id() != Some(TableId::ReplicaCosts));
@@ -167,7 +167,7 @@ fn beyond_tables(
     second_table: Option<TableId>,
 ) -> Option<Headline> {
     let has_costs = second_table == Some(TableId::ReplicaCosts);
-    headline.answer.text = match headline.answer.question {
+    let rest = match headline.question {
         Replicas if has_costs && replicas::is_answer_on_main_group(context) => {
             replicas::remarks(context)?
         }
@@ -177,8 +177,9 @@ fn beyond_tables(
         Latency if headline.anchor == topics::LATENCY_ANCHOR => {
             latency::answer_beyond_row(context)?
         }
-        _ => headline.answer.text,
+        _ => return Some(headline),
     };
+    headline.text = Text::plain(rest);
     Some(headline)
 }
 

@@ -30,6 +30,7 @@ fn figure(name: &str) -> Block {
         pdf: Vec::new(),
         drawing: Default::default(),
         command: String::new(),
+        is_superseded: false,
     })
 }
 
@@ -316,6 +317,7 @@ pub(super) fn small() -> Document {
         pdf: Vec::new(),
         drawing: Default::default(),
         command: String::new(),
+        is_superseded: false,
     }));
     shape.list(vec![Text::parse("one"), Text::plain("`two`")]);
     shape

@@ -165,6 +165,7 @@ fn text_from_files_is_escaped() {
         pdf: Vec::new(),
         drawing: Default::default(),
         command: String::new(),
+        is_superseded: false,
     }));
     section.blocks.push(Block::Picture(Picture {
         file: HOSTILE.to_owned(),

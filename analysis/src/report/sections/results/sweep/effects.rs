@@ -15,7 +15,7 @@ use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::mean;
-use crate::report::document::{Shown, Table, TableId};
+use crate::report::document::{Shown, Table, TableId, Text};
 use crate::report::query::{Results, TableLayout, View};
 use crate::report::sections::finding::Finding;
 use crate::report::wording::cells;
@@ -267,7 +267,7 @@ fn finding(context: &Context<'_>, setting: Setting) -> Option<Finding> {
 }
 
 /// Returns the finding on a setting, or else refers to the table with its results.
-pub(crate) fn answer(context: &Context<'_>, setting: Setting) -> String {
+pub(crate) fn answer(context: &Context<'_>, setting: Setting) -> Text {
     let curves = context.curves_of(setting);
     let table = if context.is_sweep() {
         TableId::Results
@@ -280,5 +280,8 @@ pub(crate) fn answer(context: &Context<'_>, setting: Setting) -> String {
     } else {
         TableId::Summary
     };
-    finding(context, setting).map_or_else(|| effects::table_reference(table), |found| found.text())
+    match finding(context, setting) {
+        Some(finding) => Text::plain(finding.text()),
+        None => Text::table_reference(table),
+    }
 }
