@@ -538,7 +538,7 @@ fn a_faults_duration_stands_beside_its_outage() {
         let summary = json(dir.path())["summary"].to_string();
         for text in [summary, paper(dir.path())("abstract").replace('~', " ")] {
             assert!(
-                text.contains(&format!("a leader {fault} of 1.5 s,")),
+                text.contains(&format!("After a leader {fault} of 1.5 s")),
                 "{text}"
             );
         }
