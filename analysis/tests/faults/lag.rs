@@ -10,6 +10,7 @@ use telegraft_analysis::report;
 use telegraft_formats::results::{ClusterLine, ClusterRow, ResultDir};
 use tempfile::TempDir;
 
+use super::rare_writes::table_text;
 use super::{FIRST_RUN, append_event, json, numbers, printed, run, with_fault, without_faults};
 use crate::query::{query, table};
 use crate::set_run_column;
@@ -337,4 +338,12 @@ fn the_summary_of_several_recoveries_has_their_catch_up_times() {
             "{csv}"
         );
     }
+}
+
+#[test]
+fn only_a_table_with_a_catch_up_time_gives_its_resolution() {
+    let dir = PAUSE.results();
+    let note = format!("Catch-up times have a resolution of {POLL_MS} ms.");
+    assert!(table_text(&dir, "catch-up").contains(&note));
+    assert!(!table_text(&dir, "throughput").contains(&note));
 }

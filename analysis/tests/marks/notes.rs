@@ -283,6 +283,13 @@ const OTHER_MACHINE: Case = Case {
     ..DELAYED_ACKS
 };
 
+const OTHER_DIRECTORY: Case = Case {
+    words: &["come from several directories"],
+    edit: |_| {},
+    outputs: &[SavedTable],
+    ..DELAYED_ACKS
+};
+
 const RARE_WRITES: Case = Case {
     words: &["writes were too rare", "rare writes understate"],
     metric: "failover",
@@ -382,6 +389,11 @@ fn delayed_acks() {
 #[test]
 fn other_machine() {
     OTHER_MACHINE.check();
+}
+
+#[test]
+fn other_directory() {
+    OTHER_DIRECTORY.check();
 }
 
 #[test]
