@@ -114,6 +114,13 @@ impl AbsoluteChange {
         }
     }
 
+    /// Returns the second side's mean divided by the first's. A short time is known only to lie
+    /// below the threshold, so it counts as that. This is a size to judge by, and no result.
+    pub(super) fn resolved_factor(&self) -> f64 {
+        let [first, second] = self.means.map(|mean| mean.max(self.threshold));
+        second / first
+    }
+
     /// Returns the p-value, if there are enough trials for an interval.
     pub(super) fn p(&self) -> Option<f64> {
         self.rise().interval.and(self.test.p())

@@ -69,7 +69,7 @@ impl Comparison {
                 continue;
             }
             let exceeds_limit = match row.absolute_change {
-                Some(change) => change.rise().value > regressions.limit * change.means[0],
+                Some(change) => exceeds(row.statistic, change.resolved_factor(), regressions.limit),
                 None => is_loss(row, regressions.limit, 1.0),
             };
             regressions.judged += 1;
@@ -260,7 +260,7 @@ impl Comparison {
             .collect();
         for row in self.trend.iter().flat_map(|trend| &trend.rows) {
             let is_in_first = row.values.first().is_some_and(|sample| sample.count() > 0);
-            if row.change.is_none() && is_in_first {
+            if row.change.is_none() && is_in_first && !row.statistic.is_fault_time() {
                 lines.push(format!("{}: not in {b}", name(&row.workload, &row.system)));
             }
         }

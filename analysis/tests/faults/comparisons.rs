@@ -27,14 +27,24 @@ const FOLLOWER_CRASH: &[&str] = &["2.0,kill,1,follower"];
 
 /// Writes trials of 10 s with these gaps in writes. Each has the same rows of `events.csv`.
 fn results(events: &[&str], gaps_ms: [u32; 5]) -> TempDir {
+    results_with(events, gaps_ms, |_| {})
+}
+
+/// Like [`results`], with one trial for each gap, and with `change` applied to each row.
+fn results_with<const N: usize>(
+    events: &[&str],
+    gaps_ms: [u32; N],
+    change: fn(&mut RunRow),
+) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
     let with_gap = move |row: &mut RunRow| {
         row.duration_s = 10.0;
         row.failover_ms = Some(gaps_ms[row.trial as usize - 1].into());
+        change(row);
     };
-    steady_sweep(dir.path(), TRIALS, &[Box::new(with_gap)]);
+    steady_sweep(dir.path(), N as u32, &[Box::new(with_gap)]);
     let mut text = "schema_version,run_id,at_s,event,replica,detail\n".to_owned();
-    for trial in 1..=TRIALS {
+    for trial in 1..=N {
         for event in events {
             text += &format!("1,variant-0-t{trial},{event}\n");
         }
@@ -189,6 +199,30 @@ fn a_gap_that_barely_becomes_an_outage_is_no_regression() {
     let (judgement, comparison) = checked(&before, &after, 0.05);
     assert!(row(&comparison, "failover_ms")["b"]["value"].as_f64() > Some(0.0));
     assert_eq!(judgement, Judgement::Passed);
+
+    // These gaps are 28 % longer, although the outage rises from 0.
+    let after = results(FOLLOWER_CRASH, [60, 62, 59, 61, 63]);
+    assert_eq!(checked(&before, &after, 0.5).0, Judgement::Passed);
+    assert_eq!(checked(&before, &after, 0.1).0, Judgement::Regressed);
+}
+
+#[test]
+fn a_slightly_longer_outage_does_not_hide_a_halved_throughput() {
+    let before = results(LEADER_CRASH, SHORT_MS);
+    let longer_ms = SHORT_MS.map(|ms| ms * 13 / 10);
+    let after = results_with(LEADER_CRASH, longer_ms, |row| row.ok /= 2);
+    let comparison = compared(&before, &after);
+    assert_eq!(row(&comparison, "failover_ms")["verdict"], "slower");
+    assert_has(&comparison.sentence(), "50 % lower throughput");
+    let (_, comparison) = checked(&before, &after, 0.05);
+    assert_has(&comparison.sentence(), "50 % lower throughput");
+}
+
+#[test]
+fn halves_that_differ_without_a_ratio_get_no_percentage() {
+    let dir = results_with(FOLLOWER_CRASH, [4, 690, 4, 700, 4, 710], |_| {});
+    let sentence = compare::halves(&side(&dir), NOISE).unwrap().sentence();
+    assert_has(&sentence, "so such differences may be noise");
 }
 
 #[test]
@@ -290,4 +324,17 @@ fn a_trend_names_the_directory_from_which_the_outage_is_longer() {
     let trend = compare::trend(&dirs.each_ref().map(side), NOISE).unwrap();
     assert_has(&trend.terminal(), "outage ms 200 700 700 3.5 times as long");
     assert_has(&trend.terminal(), "since B");
+}
+
+#[test]
+fn outages_that_are_not_compared_leave_the_check_of_a_trend_complete() {
+    let dirs = [LEADER_CRASH, LEADER_CRASH, FOLLOWER_CRASH].map(|events| results(events, SHORT_MS));
+    let mut trend = compare::trend(&dirs.each_ref().map(side), NOISE).unwrap();
+    let check = trend.find_regressions(0.05);
+    assert_eq!(
+        check.judgement(),
+        Judgement::Passed,
+        "{:?}",
+        check.not_judged
+    );
 }

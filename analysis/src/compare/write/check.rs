@@ -20,13 +20,7 @@ impl Comparison {
         let baseline = &self.baseline;
         match regressions.judgement() {
             Judgement::Regressed => {
-                let rank = |row: &MetricRow| {
-                    (
-                        row.statistic == Statistic::Outage,
-                        row.is_main,
-                        row_weight(row),
-                    )
-                };
+                let rank = |row: &MetricRow| (row.is_main, row_weight(row));
                 let rows = regressions.rows.iter().map(|index| &self.rows[*index]);
                 let worst_row =
                     rows.reduce(|one, other| if rank(other) > rank(one) { other } else { one });

@@ -16,9 +16,9 @@ use crate::lists::{listed, text_if};
 use crate::number::{change_in_words, percent_off, than_or_as};
 use crate::stats::{Estimate, MIN_TRIALS, Verdict};
 
-/// Most readers ask for throughput first. So a latency is named instead only if it changed more
-/// than this many times as much.
-const THROUGHPUT_WEIGHT: f64 = 2.0;
+/// Most readers ask for throughput and the write outage first. So a latency is named instead only
+/// if it changed more than this many times as much.
+const MAIN_WEIGHT: f64 = 2.0;
 
 /// A row without a significant difference is uncertain if its interval includes this factor. It is
 /// listed separately, because it would dominate a range over all rows.
@@ -252,7 +252,9 @@ impl Comparison {
         }
         let alarms: Vec<&MetricRow> = self.rows.iter().filter(|row| row.differs()).collect();
         let changes = alarms.iter().filter_map(|row| row.ratio());
-        let largest = changes.fold(0.0, |most, ratio| (ratio.value - 1.0).abs().max(most));
+        let largest = changes
+            .map(|ratio| (ratio.value - 1.0).abs())
+            .reduce(f64::max);
         let rows = counted(tested, "row");
         if alarms.is_empty() {
             format!(
@@ -261,11 +263,15 @@ impl Comparison {
                 uncertain_text(&self.rows_by_configuration())
             )
         } else {
+            // A time after a fault may have no ratio.
+            let changes = match largest {
+                Some(change) => format!("changes of up to {} %", percent_off(1.0 + change)),
+                None => "such differences".to_owned(),
+            };
             format!(
-                "A/A test: odd and even trials differ significantly in {} of {rows}, so changes of up \
-                 to {} % may be noise here.",
-                alarms.len(),
-                percent_off(1.0 + largest)
+                "A/A test: odd and even trials differ significantly in {} of {rows}, so {changes} \
+                 may be noise here.",
+                alarms.len()
             )
         }
     }
@@ -509,13 +515,13 @@ impl Comparison {
 }
 
 impl<'a> ConfigurationRows<'a> {
-    /// Returns the row with the largest difference of this kind. The write outage comes first,
-    /// and then the rows over all operations.
+    /// Returns the row with the largest difference of this kind. Rows over all operations and the
+    /// write outage come first.
     fn largest_row(&self, verdict: Verdict) -> Option<&'a MetricRow> {
         let rows = self.rows.iter().copied();
         rows.filter(|row| row.verdict() == Some(verdict))
             .max_by(|one, other| {
-                let rank = |row: &MetricRow| (row.statistic == Statistic::Outage, row.is_total);
+                let rank = |row: &MetricRow| row.is_total || row.statistic == Statistic::Outage;
                 rank(one)
                     .cmp(&rank(other))
                     .then(row_weight(one).total_cmp(&row_weight(other)))
@@ -560,7 +566,7 @@ struct NeighbourStep<'a> {
 
 impl NeighbourStep<'_> {
     fn weight(&self) -> f64 {
-        weight(self.row.statistic, self.ratio)
+        weight(self.row.statistic, self.ratio.value)
     }
 }
 
@@ -657,26 +663,20 @@ fn uncertain_text(groups: &[ConfigurationRows<'_>]) -> String {
 }
 
 pub(super) fn row_weight(row: &MetricRow) -> f64 {
-    if let Some(change) = row.absolute_change {
-        // A time of 0 is known only to lie below the threshold.
-        let [a, b] = change.means.map(|mean| mean.max(change.threshold));
-        return (b / a).ln().abs();
-    }
-    row.ratio()
-        .map_or(0.0, |ratio| weight(row.statistic, ratio))
+    let factor = match row.absolute_change {
+        Some(change) => change.resolved_factor(),
+        None => row.ratio().map_or(1.0, |ratio| ratio.value),
+    };
+    weight(row.statistic, factor)
 }
 
 /// Returns how much a statistic changed in either direction, weighted for choosing the row that the
 /// sentence names.
-fn weight(statistic: Statistic, ratio: Estimate) -> f64 {
-    let change = ratio.value.ln().abs();
+fn weight(statistic: Statistic, ratio: f64) -> f64 {
+    let change = ratio.ln().abs();
     match statistic {
-        Statistic::OkPerS | Statistic::DeliveryRatio => change * THROUGHPUT_WEIGHT,
-        Statistic::P50
-        | Statistic::P99
-        | Statistic::Outage
-        | Statistic::CatchUp
-        | Statistic::JoinTime => change,
+        Statistic::OkPerS | Statistic::DeliveryRatio | Statistic::Outage => change * MAIN_WEIGHT,
+        Statistic::P50 | Statistic::P99 | Statistic::CatchUp | Statistic::JoinTime => change,
     }
 }
 
