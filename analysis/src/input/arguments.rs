@@ -80,7 +80,8 @@ impl NamedPaths {
         }
         let missing = self.paths.iter().find(|path| !path.exists())?;
         Some(if missing.as_os_str().is_empty() {
-            "it has an empty DIR".to_owned()
+            "it has an empty DIR: a comma must be followed by a directory, without a space"
+                .to_owned()
         } else {
             format!("its DIR {} does not exist", missing.display())
         })

@@ -265,6 +265,87 @@ fn a_single_run_before_a_sweep_does_not_take_its_subsection() {
 }
 
 #[test]
+fn a_loop_in_descending_order_is_the_same_sweep_and_keeps_its_released_names() {
+    let project = Project::new();
+    results(project.root(), "few", &[|row| set_clients(row, 8)]);
+    results(project.root(), "many", &[|row| set_clients(row, 32)]);
+    let (descending, _) = project.generate("many few");
+    let (ascending, _) = project.generate("few many");
+    for file in ["experiment-few.tex", "few/finding.tex"] {
+        assert_eq!(descending[file], ascending[file]);
+    }
+    assert!(descending["experiment-few.tex"].contains("few/table-results}"));
+    assert!(descending.contains_key("throughput-clients.pdf"));
+    for label in [
+        "fig:throughput-clients",
+        "tab:summary",
+        "tab:summary-few",
+        "tab:latency-typical",
+        "tab:latency-typical-few",
+    ] {
+        assert!(labels(&descending).contains(&label), "{label}");
+    }
+    assert!(descending["aliases.tex"].contains("few/table-results}{\\SummaryCaption}"));
+    assert_unique_labels(&descending);
+
+    // The loop takes no short label from a later experiment.
+    crash(project.root(), "crash", "one");
+    let aliases = &project.generate("many few crash").0["aliases.tex"];
+    assert!(!aliases.contains("{tab:results\\"), "{aliases}");
+}
+
+#[test]
+fn a_group_of_two_sweeps_plots_both_and_names_itself_in_its_captions() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    delays(project.root(), "delays");
+    for line in ["My_Net=sizes,delays", "My_Net=delays,sizes"] {
+        let (files, _) = project.generate(line);
+        let subsection = &files["experiment-my-net.tex"];
+        for setting in ["replicas", "rtt"] {
+            let shown =
+                format!("\n\\ExperimentPiece{{generated/my-net/figure-throughput-{setting}}}");
+            assert!(subsection.contains(&shown), "{subsection}");
+        }
+        let table = &files["my-net/table-results.tex"];
+        assert!(table.contains("{}My\\_Net\\text"), "{table}");
+    }
+}
+
+#[test]
+fn a_macro_that_names_a_default_keeps_its_configuration_in_any_order() {
+    let project = Project::new();
+    let delayed: Edit = |row| {
+        row.rtt_us = Some(20_000);
+        row.ok = 93;
+    };
+    let direct: Edit = |row| row.ok = 1_860;
+    results(project.root(), "up", &[direct, delayed]);
+    results(project.root(), "down", &[delayed, direct]);
+    for line in ["n=up", "n=down"] {
+        let (files, _) = project.generate(line);
+        let name = "ExperimentNThreeReplicasWriteHeavyNoAddedRttThroughput";
+        assert_eq!(macro_value(&files, name), "5500", "{line}");
+    }
+}
+
+#[test]
+fn a_discussion_with_the_labels_of_a_former_name_gets_a_note() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    for (text, needs_note) in [
+        ("\\ref{tab:results-sizes}", true),
+        ("\\ExperimentSizesOneReplicaWriteHeavyThroughput", true),
+        ("\\ref{tab:results-cost}", false),
+    ] {
+        project.write("discussion-sizes.tex", text);
+        let notes = project.generate("cost=sizes").1.left_out.concat();
+        let advice = "replace sizes by cost in it, and \\ExperimentSizes by \\ExperimentCost";
+        assert_eq!(notes.contains(advice), needs_note, "{notes}");
+    }
+}
+
+#[test]
 fn named_experiments_add_up_and_may_share_a_directory() {
     let project = Project::new();
     results(project.root(), "base", &[|_| {}]);
@@ -305,10 +386,8 @@ fn the_table_of_audits_counts_each_run_of_each_experiment_once() {
 fn an_argument_is_a_path_if_it_exists_and_else_needs_its_directories() {
     let project = Project::new();
     let path = sizes(project.root(), "rtt=1,2");
-    assert_eq!(
-        Arguments::parse(std::slice::from_ref(&path)).unwrap().paths,
-        [path.clone()]
-    );
+    let paths = [path.clone()];
+    assert_eq!(Arguments::parse(&paths).unwrap().paths, paths);
     let named = PathBuf::from(format!("mine={}", path.display()));
     assert_eq!(Arguments::parse(&[named]).unwrap().paths, [path]);
     for (word, fault) in [
@@ -469,17 +548,23 @@ fn a_search_is_found_two_levels_below_a_directory() {
 }
 
 #[test]
-fn the_abstract_keeps_the_one_machine_of_two_versions() {
+fn the_abstract_keeps_the_one_machine_and_says_what_differs() {
     let project = Project::new();
     sizes(project.root(), "sizes");
     let path = delays(project.root(), "delays").join("environment.json");
-    let mut environment: serde_json::Value =
-        serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
-    environment["version"] = "9.9.9".into();
-    fs::write(path, environment.to_string()).unwrap();
-    let text = &project.generate("sizes delays").0["abstract.tex"];
-    assert!(
-        text.contains("loopback") && text.contains("and 9.9.9)") && !text.contains("machines"),
-        "{text}"
-    );
+    let original: serde_json::Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    for (key, difference) in [
+        ("version", "and 9.9.9)"),
+        ("git_revision", "different builds"),
+        ("kernel", "different machine configurations"),
+    ] {
+        let mut environment = original.clone();
+        environment[key] = "9.9.9".into();
+        fs::write(&path, environment.to_string()).unwrap();
+        let text = &project.generate("sizes delays").0["abstract.tex"];
+        assert!(
+            text.contains("loopback") && text.contains(difference) && !text.contains("machines"),
+            "{text}"
+        );
+    }
 }

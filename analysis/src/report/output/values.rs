@@ -238,7 +238,10 @@ fn ratios(group: &Group<'_>, base: &Group<'_>) -> Quantities {
 }
 
 fn define_summary(defined: &mut Macros, summary: &Summary) {
-    let rows = named_rows(&summary.rows);
+    let mut rows = named_rows(&summary.rows);
+    if !defined.prefix.is_empty() {
+        rows.extend(summary.rows.iter().filter_map(with_defaults_named));
+    }
     for (row, name) in rows.iter().zip(names(&rows)) {
         let [throughput, interval] = estimate(row.ops_per_s);
         let ceiling_percent = row.of_ceiling.map(percent_of_ceiling);
@@ -272,6 +275,16 @@ fn named_rows(rows: &[Row]) -> Vec<Row> {
     // If names collide, the `is_main` rows keep the name without a suffix.
     rows.sort_by_key(|row| !row.is_main);
     rows
+}
+
+/// Returns the row with all its settings in its name, unless it has them. The name without the
+/// defaults passes to another configuration if that is measured first.
+fn with_defaults_named(row: &Row) -> Option<Row> {
+    let mut named = row.clone();
+    for setting in &mut named.settings {
+        setting.is_named = true;
+    }
+    (name(&named) != name(row)).then_some(named)
 }
 
 /// For example `write-heavy, 8 clients`.

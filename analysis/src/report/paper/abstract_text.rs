@@ -10,7 +10,7 @@ use super::{Results, latency, latex, speed};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::data::Data;
-use crate::input::machine_and_build::{HOST, MACHINE, OfEnvironment};
+use crate::input::machine_and_build::{BUILD, HOST, MACHINE, OfEnvironment};
 use crate::input::system::Subject;
 use crate::lists::{distinct, listed, present};
 use crate::report::document::{Text, doubts};
@@ -131,17 +131,21 @@ fn sites(data: &Data) -> Vec<String> {
         is_common.then_some(site)
     };
     let versions = distinct(data.environments().map(|environment| &environment.version));
-    let differences = present([
-        (has_several_machines || common.is_none()).then(|| "machines".to_owned()),
-        (versions.len() > 1)
-            .then(|| format!("versions of Telegraft ({})", listed(&versions, "and"))),
-    ]);
-    let differences = (!differences.is_empty()).then(|| {
-        format!(
-            "The experiments used different {}.",
-            listed(&differences, "and")
-        )
-    });
+    let machines = if varies(&HOST) || common.is_none() {
+        Some("machines".to_owned())
+    } else {
+        has_several_machines.then(|| "machine configurations".to_owned())
+    };
+    let builds = if versions.len() > 1 {
+        let versions = listed(&versions, "and");
+        Some(format!("versions of Telegraft ({versions})"))
+    } else {
+        let has_several_builds = BUILD.iter().any(varies);
+        has_several_builds.then(|| "builds of Telegraft".to_owned())
+    };
+    let differences = present([machines, builds]);
+    let differences = (!differences.is_empty())
+        .then(|| format!("The runs used different {}.", listed(&differences, "and")));
     present([common, differences])
 }
 

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::Results;
 use super::author::{AuthorFiles, Manuscript, Role};
-use super::experiments::names::{Name, directory_name};
+use super::experiments::names::{Name, directory_name, macro_prefix};
 use super::experiments::subsection::Experiment;
 use super::experiments::{Outline, PartReport};
 use crate::input::arguments::Arguments;
@@ -173,10 +173,17 @@ pub(super) fn on_author_files(author: &AuthorFiles, names: &[Name]) -> Vec<Strin
     let mut unclaimed = Vec::new();
     for (role, id) in &author.files {
         let file = role.file(id);
-        if names
-            .iter()
-            .any(|name| name.id == *id || name.discussions.contains(&file))
-        {
+        if names.iter().any(|name| name.id == *id) {
+            continue;
+        }
+        if let Some(heir) = names.iter().find(|name| name.discussions.contains(&file)) {
+            if author.uses_own_name(*role, id) {
+                notes.push(format!(
+                    "{file} is now in the experiment {}, so its labels and macros have changed: {}.",
+                    heir.id,
+                    renaming(id, heir)
+                ));
+            }
             continue;
         }
         let claimants: Vec<&Name> = names
@@ -194,11 +201,21 @@ pub(super) fn on_author_files(author: &AuthorFiles, names: &[Name]) -> Vec<Strin
     }
     if !unclaimed.is_empty() {
         notes.push(format!(
-            "No experiment inputs {}. Give all result directories of the paper. NAME=DIR gives an experiment its former name.",
+            "No experiment inputs {}. Check the spelling, and give all result directories of the paper. NAME=DIR gives an experiment its former name.",
             listed(unclaimed, "or")
         ));
     }
     notes
+}
+
+/// Says what to edit in a file whose experiment had the name `id`.
+fn renaming(id: &str, name: &Name) -> String {
+    format!(
+        "replace {id} by {} in it, and \\{} by \\{}",
+        name.id,
+        macro_prefix(id),
+        name.macro_prefix()
+    )
 }
 
 /// Says how the author gives an unused file to an experiment that could claim it.
@@ -208,7 +225,7 @@ fn how_to_move(author: &AuthorFiles, role: Role, id: &str, claimant: &Name) -> S
         [id, new_id].map(|id| shell_word(&author.directory.join(role.file(id)).to_string_lossy()));
     let step = match role {
         _ if author.has(role, new_id) => format!("move its text into {to}"),
-        Role::Subsection => format!("replace {id} by {new_id} in it, and run: mv {from} {to}"),
+        Role::Subsection => format!("{}, and run: mv {from} {to}", renaming(id, claimant)),
         Role::Discussion => format!("run: mv {from} {to}"),
     };
     format!(

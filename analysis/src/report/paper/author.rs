@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::experiments::names::Name;
+use super::experiments::names::{Name, macro_prefix};
 use super::latex::GENERATED;
 use crate::report::output::own_files;
 
@@ -57,6 +57,14 @@ impl AuthorFiles {
 
     pub(super) fn has(&self, role: Role, experiment: &str) -> bool {
         self.files.contains(&(role, experiment.to_owned()))
+    }
+
+    /// Whether a file has a label or a macro with the name of its experiment.
+    pub(super) fn uses_own_name(&self, role: Role, experiment: &str) -> bool {
+        let bytes = fs::read(self.directory.join(role.file(experiment))).unwrap_or_default();
+        let text = String::from_utf8_lossy(&bytes);
+        text.contains(&format!("-{experiment}}}"))
+            || text.contains(&format!("\\{}", macro_prefix(experiment)))
     }
 
     pub(super) fn has_any(&self, experiment: &str) -> bool {

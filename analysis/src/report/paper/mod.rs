@@ -94,7 +94,11 @@ pub fn write_paper_with(
         percentiles,
     })?;
     let questions = outline.questions.report();
-    let reports: Vec<_> = outline.experiments.iter().map(Part::report).collect();
+    let reports: Vec<_> = outline
+        .experiments
+        .iter()
+        .map(Part::experiment_report)
+        .collect();
     let union = outline.union.as_ref().map(Part::report);
     let presented = union.as_ref().or(reports.first()).unwrap_or(&questions);
     let all_systems = Context::new(&data);
@@ -109,8 +113,8 @@ pub fn write_paper_with(
     };
     let author = AuthorFiles::find(out);
     let names = names::names(&data, &outline.experiments, &author);
-    let experiments: Vec<_> = zip(&names, &reports)
-        .map(|(name, report)| Experiment::new(name, report, &data.subject))
+    let experiments: Vec<_> = zip(&outline.experiments, zip(&names, &reports))
+        .map(|(part, (name, report))| Experiment::new(part, name, report, &data.subject))
         .collect();
     let manuscript = Manuscript::read(out, MAIN, &names);
     let mut sections = questions::sections(&results, &experiments);

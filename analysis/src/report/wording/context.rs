@@ -39,6 +39,8 @@ pub(crate) struct Context<'a> {
     pub(crate) is_part_of_sweep: bool,
     /// See [`Self::is_sweep`]. The description of each configuration asks for it.
     is_sweep: bool,
+    /// See [`Self::of_experiment`].
+    is_one_experiment: bool,
     /// Pairs of a workload's name and a load or derived setting that varies within that workload.
     varied_loads: Vec<(&'a str, Setting)>,
     /// The context of [`Data::program_data`].
@@ -47,6 +49,15 @@ pub(crate) struct Context<'a> {
 
 impl<'a> Context<'a> {
     pub(crate) fn new(data: &'a Data) -> Self {
+        Context::build(data, false)
+    }
+
+    /// Like [`Self::new`], for the directories of one experiment. A sweep may begin in any of them.
+    pub(crate) fn of_experiment(data: &'a Data) -> Self {
+        Context::build(data, true)
+    }
+
+    fn build(data: &'a Data, is_one_experiment: bool) -> Self {
         let groups = groups(data);
         let mut varied_loads = Vec::new();
         for same_workload in by_workload(&groups) {
@@ -66,10 +77,11 @@ impl<'a> Context<'a> {
             groups,
             is_part_of_sweep: false,
             is_sweep: false,
+            is_one_experiment,
             varied_loads,
             program_context: None,
         };
-        context.is_sweep = context.first_directory_is_sweep();
+        context.is_sweep = context.has_start_of_sweep();
         if let Some(program_data) = &data.program_data {
             context.program_context = Some(Box::new(context.part(program_data)));
         }
@@ -88,7 +100,7 @@ impl<'a> Context<'a> {
     /// Returns the context of `data`, which has some of these runs. Their distortions stay as they
     /// were decided here.
     pub(crate) fn part<'p>(&self, data: &'p Data) -> Context<'p> {
-        let mut part = Context::new(data);
+        let mut part = Context::build(data, self.is_one_experiment);
         for group in &mut part.groups {
             group.inherit_distortions(&self.groups);
         }
@@ -177,13 +189,19 @@ impl<'a> Context<'a> {
         self.is_sweep
     }
 
-    fn first_directory_is_sweep(&self) -> bool {
+    fn has_start_of_sweep(&self) -> bool {
         let first_directory = self.first_directory();
+        // Later directories only add to a built-in suite, or to a comparison with the ceiling.
+        let has_known_design = self.groups.iter().any(|group| {
+            group.directory() == first_directory
+                && (group.is_null_system() || self.is_from_built_in_suite(group))
+        });
+        let may_begin_later = self.is_one_experiment && !has_known_design;
         let begins_sweep = |varied: &Varied, first: &Group<'_>| {
             let has_main_configuration = is_from_suite_with_main_config(self.data, first)
                 || self.has_built_in_design(varied, first);
             !has_main_configuration
-                && first.directory() == first_directory
+                && (first.directory() == first_directory || may_begin_later)
                 && !self.source(first).is_search()
         };
         self.swept().any(|varied| {

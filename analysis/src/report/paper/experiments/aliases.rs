@@ -155,7 +155,7 @@ impl<'e> Claims<'e> {
         let experiment = self.experiment;
         let mut text = String::new();
         for (piece, name) in &self.floats {
-            if piece.is_optional() {
+            if piece.is_optional {
                 let path = experiment.path(&piece.file());
                 text += &format!("\\ExperimentOptional{{{}}}{{{path}}}\n", experiment.name.id);
             }

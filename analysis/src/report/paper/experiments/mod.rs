@@ -44,7 +44,7 @@ pub(super) struct Input<'a> {
 
 /// The results of some directories, as if nothing else had been read.
 pub(super) struct Part {
-    /// Indexes into the sources of the whole input, in the order in which they were read.
+    /// Indexes into the sources of the whole input, in the user's order.
     pub(super) directories: Vec<usize>,
     /// The name that the author gave it.
     name: Option<String>,
@@ -153,54 +153,12 @@ fn directories_of<'p>(parts: impl IntoIterator<Item = &'p Part>) -> Vec<usize> {
 }
 
 impl Part {
-    /// A report takes its directories for a sweep only if the first one begins a curve. So that one is
-    /// read first, wherever the author named it.
     fn of_experiment(input: Input<'_>, experiment: Experiment) -> Result<Part, AnalysisError> {
-        let Experiment {
-            name,
-            directories,
-            position,
-        } = experiment;
-        let part = Part {
-            name,
-            position,
-            ..Part::read(input, directories)?
-        };
-        let Some(start) = part.later_start_of_sweep(input.data) else {
-            return Ok(part);
-        };
-        let mut directories = part.directories.clone();
-        directories[..=start].rotate_right(1);
-        let reordered = Part::read(input, directories)?;
-        if !Context::new(&reordered.all_systems).is_sweep() {
-            return Ok(part);
-        }
         Ok(Part {
-            name: part.name,
-            position,
-            ..reordered
+            name: experiment.name,
+            position: experiment.position,
+            ..Part::read(input, experiment.directories)?
         })
-    }
-
-    /// Returns the later directory in which a curve begins, unless the first one decides what the
-    /// experiment is: as a sweep, or as a built-in suite or a comparison with the ceiling.
-    fn later_start_of_sweep(&self, whole: &Data) -> Option<usize> {
-        let data = &self.all_systems;
-        let has_known_design = data
-            .runs_in(0)
-            .any(|run| is_null_system(run.config()) || data.built_in_suite_of(run).is_some());
-        if data.sources.len() < 2 || has_known_design {
-            return None;
-        }
-        let context = Context::new(data);
-        let start = context.curves(context.swept().next()?)[0][0].directory();
-        if start == 0 || context.is_sweep() {
-            return None;
-        }
-        // Such a subsection has labels that authors use, and that a sweep lacks.
-        let is_released =
-            self.name.is_none() && context.swept().count() == 1 && !self.answers_questions(whole);
-        (!is_released).then_some(start)
     }
 
     /// Shows all systems if the directories have others besides the paper's main system.
@@ -295,7 +253,7 @@ impl Part {
         if self.all_systems.has_search() {
             return false;
         }
-        let all_systems = Context::new(&self.all_systems);
+        let all_systems = Context::of_experiment(&self.all_systems);
         // "Before and after" has these results. As the first experiment, they also need its labels.
         if self.position > 0 && Versions::find(&all_systems).is_some() {
             return true;
@@ -313,8 +271,25 @@ impl Part {
         }
     }
 
+    /// Returns the report in which the first directory decides whether the results are a sweep.
     pub(super) fn report(&self) -> PartReport<'_> {
-        let all_systems = Context::new(&self.all_systems);
+        self.report_in(Context::new(&self.all_systems))
+    }
+
+    pub(super) fn experiment_report(&self) -> PartReport<'_> {
+        self.report_in(Context::of_experiment(&self.all_systems))
+    }
+
+    /// Returns [`Part::report`] if that is no sweep, unlike the `experiment`. Earlier versions took
+    /// their floats from it, and had no named experiments.
+    fn former_report(&self, experiment: &PartReport<'_>) -> Option<PartReport<'_>> {
+        let may_differ =
+            self.name.is_none() && self.directories.len() > 1 && experiment.context.is_sweep();
+        let former = may_differ.then(|| self.report())?;
+        (!former.context.is_sweep()).then_some(former)
+    }
+
+    fn report_in<'p>(&'p self, all_systems: Context<'p>) -> PartReport<'p> {
         let context = all_systems.part(&self.shown);
         let summary = Summary::new(&context);
         PartReport {

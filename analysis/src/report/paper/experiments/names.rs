@@ -35,8 +35,12 @@ impl Name {
 
     /// For example `ExperimentLinkDelay`.
     pub(in crate::report::paper) fn macro_prefix(&self) -> String {
-        format!("Experiment{}", camel_case(&self.id))
+        macro_prefix(&self.id)
     }
+}
+
+pub(in crate::report::paper) fn macro_prefix(id: &str) -> String {
+    format!("Experiment{}", camel_case(id))
 }
 
 /// Names that give the same prefix of macros count as equal.

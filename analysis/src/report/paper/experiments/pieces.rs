@@ -8,8 +8,8 @@ use crate::lists::present;
 use crate::report::document::{Block, Figure, Table, TableId};
 use crate::report::paper::floats::{Floats, Kind, NamedFigure, numbered_figures};
 use crate::report::paper::questions::{self, PaperSection};
-use crate::report::sections::over_time;
 use crate::report::sections::results::{faults, sweep};
+use crate::report::sections::{over_time, sweep_figures};
 use crate::report::wording::caveats;
 use crate::report::wording::cells::numbered;
 
@@ -34,7 +34,9 @@ pub(super) struct Piece {
     /// Names its file, and begins its label. No other float of its kind in the experiment has it.
     pub(super) stem: String,
     pub(super) float: Float,
-    /// Its short name if a new paper shows it. Without one, it is optional.
+    /// Whether its line in the subsection is a comment.
+    pub(super) is_optional: bool,
+    /// Its short name among the report's lead floats.
     pub(super) lead_name: Option<String>,
     /// Its short names in the paper's questions, such as `speed-2`.
     pub(super) question_names: Vec<String>,
@@ -45,6 +47,7 @@ impl Piece {
         Piece {
             stem,
             float,
+            is_optional: true,
             lead_name: None,
             question_names: Vec::new(),
         }
@@ -55,10 +58,6 @@ impl Piece {
             Float::Figure(_) => Kind::Figure,
             Float::Table(_) => Kind::Table,
         }
-    }
-
-    pub(super) fn is_optional(&self) -> bool {
-        self.lead_name.is_none()
     }
 
     /// For example `table-results`.
@@ -84,7 +83,7 @@ impl Piece {
 /// The floats of an experiment.
 #[derive(Default)]
 pub(super) struct Pieces {
-    /// The figures, and then the tables. Within each kind, the optional ones are last.
+    /// In the order of the subsection's lines.
     pub(super) all: Vec<Piece>,
     /// The names of the tables whose values the first table has.
     pub(super) replaced_tables: Vec<String>,
@@ -102,11 +101,16 @@ impl Pieces {
         let mut pieces = Pieces::default();
         for named in lead.figures {
             let name = named.name.clone();
-            pieces.figure(named).lead_name.get_or_insert(name);
+            let piece = pieces.figure(named.figure);
+            piece.is_optional = false;
+            piece.lead_name.get_or_insert(name);
+        }
+        for figure in figures_of_further_settings(report) {
+            pieces.figure(figure).is_optional = false;
         }
         for named in question_figures(report, &sections) {
             let name = named.name.clone();
-            pieces.figure(named).question_names.push(name);
+            pieces.figure(named.figure).question_names.push(name);
         }
         let mut optional = Floats::default();
         pieces.blank_tables = lead.blank_tables;
@@ -130,50 +134,83 @@ impl Pieces {
             pieces.replaced_tables.push(TableId::Sweep.into());
         }
         for table in lead.tables {
-            let lead_name = Some(table.name.clone());
-            pieces.all.push(Piece {
-                lead_name,
-                ..Piece::new(table.name.clone(), Float::Table(Box::new(table)))
-            });
+            let piece = pieces.table(table);
+            piece.is_optional = false;
+            piece.lead_name = Some(piece.stem.clone());
         }
         for table in optional.tables {
-            let question_names = vec![table.name.clone()];
-            pieces.all.push(Piece {
-                question_names,
-                ..Piece::new(table.name.clone(), Float::Table(Box::new(table)))
-            });
+            let piece = pieces.table(table);
+            piece.question_names.push(piece.stem.clone());
         }
         pieces
     }
 
+    /// Gives this sweep the short names of the `former` pieces, which show the same results as no
+    /// sweep. A float that only they have becomes an optional piece.
+    pub(super) fn take_short_names(&mut self, former: Pieces, experiment: &str) {
+        for piece in &mut self.all {
+            piece.lead_name = None;
+            piece.question_names.clear();
+        }
+        self.replaced_tables = former.replaced_tables;
+        self.blank_tables = former.blank_tables;
+        for old in former.all {
+            let piece = match old.float {
+                Float::Figure(figure) => self.figure(*figure),
+                Float::Table(mut table) => {
+                    if let Some(id) = table.id().filter(|id| REPLACED_TABLES.contains(id)) {
+                        self.replaced_tables
+                            .push(format!("{}-{experiment}", old.stem));
+                        if id != TableId::Summary {
+                            self.replaced_tables.push(old.stem);
+                            continue;
+                        }
+                        table.name = TableId::Results.into();
+                    }
+                    self.table(*table)
+                }
+            };
+            piece.lead_name = old.lead_name;
+            piece.question_names = old.question_names;
+        }
+    }
+
+    /// Returns the piece of a table's name, and adds it if it is new.
+    fn table(&mut self, table: Table) -> &mut Piece {
+        let is_same = |piece: &Piece| piece.kind() == Kind::Table && piece.stem == table.name;
+        if let Some(at) = self.all.iter().position(is_same) {
+            return &mut self.all[at];
+        }
+        let stem = table.name.clone();
+        self.all
+            .push(Piece::new(stem, Float::Table(Box::new(table))));
+        self.all.last_mut().expect("a piece was just added")
+    }
+
     /// Returns the piece of a plot, and adds it if it is new.
-    fn figure(&mut self, named: NamedFigure) -> &mut Piece {
-        let is_same = |piece: &Piece| {
-            piece
-                .figure()
-                .is_some_and(|own| own.name == named.figure.name)
-        };
+    fn figure(&mut self, figure: Figure) -> &mut Piece {
+        let is_same = |piece: &Piece| piece.figure().is_some_and(|own| own.name == figure.name);
         if let Some(at) = self.all.iter().position(is_same) {
             return &mut self.all[at];
         }
         // The report names a timeline after its run, which changes with each measurement.
-        let stem = if is_timeline(&named.figure) {
+        let stem = if is_timeline(&figure) {
             "timeline".to_owned()
         } else {
-            slug(&named.figure.name)
+            slug(&figure.name)
         };
         let stem = (0..)
             .map(|nth| numbered(&stem, nth))
             .find(|stem| self.all.iter().all(|piece| piece.stem != *stem))
             .expect("only finitely many stems are taken");
         self.all
-            .push(Piece::new(stem, Float::Figure(Box::new(named.figure))));
+            .push(Piece::new(stem, Float::Figure(Box::new(figure))));
         self.all.last_mut().expect("a piece was just added")
     }
 
     /// Returns the pieces that a new paper shows.
     pub(super) fn lead(&self) -> impl Iterator<Item = &Piece> {
-        self.all.iter().filter(|piece| !piece.is_optional())
+        self.all.iter().filter(|piece| !piece.is_optional)
     }
 }
 
@@ -194,6 +231,24 @@ fn lead_figures(report: &PartReport<'_>) -> Vec<NamedFigure> {
     });
     let lead: Vec<NamedFigure> = lead.collect();
     [numbered_figures("timeline", timelines), lead].concat()
+}
+
+/// Returns the plots of each swept setting whose points the plots of the main setting lack.
+fn figures_of_further_settings(report: &PartReport<'_>) -> Vec<Figure> {
+    let context = &report.context;
+    let mut plotted = Vec::new();
+    let mut names = Vec::new();
+    for varied in context.swept() {
+        let points = varied.curves.concat();
+        if !plotted.is_empty() && points.iter().any(|point| !plotted.contains(point)) {
+            let metrics = [context.groups[points[0]].leading_metric(), Metric::P50];
+            names.extend(metrics.map(|metric| sweep_figures::name(metric, varied.setting)));
+        }
+        plotted.extend(points);
+    }
+    let figures = report.document.figures().into_iter();
+    let chosen = figures.filter(|figure| names.contains(&figure.name));
+    chosen.cloned().collect()
 }
 
 fn lead_tables(report: &PartReport<'_>) -> Vec<Table> {

@@ -3,10 +3,10 @@
 //! ⚠ Authors copy the former, so it has no measured value. No piece refers to another, and none
 //! depends on another experiment.
 
-use super::PartReport;
 use super::description::{self, Design};
 use super::names::Name;
 use super::pieces::{Float, Piece, Pieces, is_timeline};
+use super::{Part, PartReport};
 use crate::input::system::Subject;
 use crate::lists::{distinct, text_if};
 use crate::report::document::Text;
@@ -20,7 +20,8 @@ use crate::report::sections::results::sweep;
 use crate::report::wording::context::Context;
 
 const INSTRUCTIONS: &str = "\
-% To change the subsection, copy this file to the directory of main.tex, and edit the copy. Its numbers stay current.
+% To change the subsection, copy this file to the directory of main.tex, and edit the copy.
+% The copy is never replaced, and its numbers stay current.
 % You may remove any piece, and enable those that are comments. Each float's label follows its line.
 ";
 
@@ -30,6 +31,8 @@ pub(in crate::report::paper) struct Experiment<'r> {
     pub(in crate::report::paper) report: &'r PartReport<'r>,
     pub(in crate::report::paper) heading: String,
     pub(super) pieces: Pieces,
+    /// Whether the author chose its name.
+    is_named: bool,
     /// The system that was measured, unless it is the paper's main system.
     other_system: Option<&'r str>,
     findings: Vec<Finding>,
@@ -37,6 +40,7 @@ pub(in crate::report::paper) struct Experiment<'r> {
 
 impl<'r> Experiment<'r> {
     pub(in crate::report::paper) fn new(
+        part: &Part,
         name: &'r Name,
         report: &'r PartReport<'r>,
         main_system: &Subject,
@@ -47,6 +51,10 @@ impl<'r> Experiment<'r> {
             subject => Some(subject.name()),
         };
         let heading = description::heading(&report.context);
+        let mut pieces = Pieces::new(report);
+        if let Some(former) = part.former_report(report) {
+            pieces.take_short_names(Pieces::new(&former), &name.id);
+        }
         Experiment {
             name,
             report,
@@ -54,7 +62,8 @@ impl<'r> Experiment<'r> {
                 Some(system) => format!("{heading}, for {system}"),
                 None => heading,
             },
-            pieces: Pieces::new(report),
+            pieces,
+            is_named: part.name.is_some(),
             other_system,
             findings: finding::findings(&report.context),
         }
@@ -135,7 +144,7 @@ impl<'r> Experiment<'r> {
         for piece in &self.pieces.all {
             lines += &format!(
                 "{}{} % {}:{}\n",
-                text_if(piece.is_optional(), "% "),
+                text_if(piece.is_optional, "% "),
                 self.line(&piece.file()),
                 piece.kind().prefix(),
                 self.label(piece)
@@ -202,9 +211,10 @@ impl<'r> Experiment<'r> {
             }
             Float::Table(table) => {
                 let mut table = table.as_ref().clone();
-                // A table may float away from its subsection.
+                // A table may float away from its subsection, and two headings may be equal.
+                let name = text_if(self.is_named, format!(" “{}”", self.name.readable));
                 table.own_title = Some(format!(
-                    "{} (experiment on {})",
+                    "{} (experiment{name} on {})",
                     table.title(),
                     self.topic()
                 ));
