@@ -14,6 +14,9 @@ const MIN_PANEL_HEIGHT: f64 = 60.0;
 /// labels on the vertical axis.
 const MIN_FLAT_PANEL_HEIGHT: f64 = 40.0;
 
+/// The smallest share of a given height that the panels get together, unless they may be flat.
+const MIN_DATA_SHARE: f64 = 0.25;
+
 /// The largest share of a given height that the notes may take, so that the data keep most of it.
 const MAX_NOTES_SHARE: f64 = 0.25;
 
@@ -133,7 +136,7 @@ impl Custom {
         let min_height = if self.allows_flat_panels {
             MIN_FLAT_PANEL_HEIGHT
         } else {
-            MIN_PANEL_HEIGHT
+            MIN_PANEL_HEIGHT.max(MIN_DATA_SHARE * self.height? / float(rows))
         };
         Some(((self.height? - reserved) / float(rows)).max(min_height))
     }

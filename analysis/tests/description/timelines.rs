@@ -8,7 +8,7 @@ use telegraft_test_support::set_cells;
 use tempfile::TempDir;
 
 use crate::fixtures::sweep;
-use crate::query::{points, query, texts};
+use crate::query::{points, query, svg, texts};
 
 /// Writes a run of 10 s with these rows of `events.csv`, each from its time on. The slowest send of
 /// second 4 takes 1,015 ms, and that of any other 2 ms.
@@ -101,6 +101,33 @@ fn a_flat_plot_keeps_its_mark_and_labels_a_planned_fault_before_the_reactions() 
     let drawn = texts(&query(dir.path()), &over_time(Some("8.5x4cm")));
     for text in ["pause 2", "† may be distorted by CPU steal"] {
         assert!(drawn.iter().any(|found| found == text), "{drawn:?}");
+    }
+}
+
+#[test]
+fn the_subtitle_and_the_labels_of_events_leave_the_data_a_quarter_of_the_height() {
+    let events: Vec<String> = (1..=3).map(|id| format!("5.0,pause,{id},")).collect();
+    let dir = run_with(&events);
+    for height_mm in 52..=62 {
+        let size = format!("6x{}cm", f64::from(height_mm) / 10.0);
+        let svg = svg(&query(dir.path()), &over_time(Some(&size)));
+        let document = roxmltree::Document::parse(&svg).unwrap();
+        let view_box = document.root_element().attribute("viewBox").unwrap();
+        let height: f64 = view_box.rsplit(' ').next().unwrap().parse().unwrap();
+        let ticks: Vec<f64> = document
+            .descendants()
+            .filter(|node| node.attribute("text-anchor") == Some("end"))
+            .filter(|node| {
+                node.attribute("class")
+                    .is_some_and(|class| class.contains("f-axis"))
+            })
+            .map(|node| node.attribute("y").unwrap().parse().unwrap())
+            .collect();
+        let data_height = ticks[0] - ticks[ticks.len() - 1];
+        assert!(
+            data_height > 0.249 * height,
+            "{size}: {data_height} of {height}"
+        );
     }
 }
 

@@ -8,10 +8,11 @@ use telegraft_analysis::report::query::{PlotLayout, Query, TableFormat, TableLay
 use telegraft_analysis::write_up::write_up_with;
 use telegraft_analysis::{compare, report};
 use telegraft_formats::results::RunRow;
+use telegraft_formats::workload::ArrivalModel;
 use telegraft_test_support::{ensure_column, set_cells};
 
-use crate::fixtures::sweep;
-use crate::query::{filtered, query, texts};
+use crate::fixtures::{Variant, sweep};
+use crate::query::{committed, filtered, query, texts};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Output {
@@ -419,4 +420,75 @@ fn listener_timeout() {
 #[test]
 fn old_join_times() {
     OLD_JOIN_TIMES.check();
+}
+
+#[test]
+fn a_saved_outage_gets_no_note_on_the_latency_under_a_cpu_limit() {
+    let dir = tempfile::tempdir().unwrap();
+    let limited = results(dir.path().join("limited"), 3, PROMPT_KILL);
+    (CPU_LIMIT.edit)(&limited);
+    let all = query(&limited);
+    for (metric, has_note) in [("p50", true), ("failover", false)] {
+        for text in [
+            saved_table(&all, metric),
+            saved_plot(&all, "replicas", metric),
+        ] {
+            assert_eq!(CPU_LIMIT.is_in(&text), has_note, "{text}");
+        }
+    }
+}
+
+fn table_notes(results: &Path, table: &str) -> String {
+    let json = report::draft(&[results.to_owned()])
+        .unwrap()
+        .json()
+        .unwrap();
+    let json: serde_json::Value = serde_json::from_str(&json).unwrap();
+    assert!(json["tables"][table].is_object(), "{table}");
+    json["tables"][table]["notes"].to_string()
+}
+
+/// The effects compare the closed loops by their throughput, and the open loops by their latency.
+#[test]
+fn the_effects_get_only_the_notes_that_one_of_their_rows_needs() {
+    for limits_open_loops in [false, true] {
+        let mut variants: Vec<Variant> = Vec::new();
+        for (is_open, bytes) in [(false, 100), (false, 1_000), (true, 100), (true, 1_000)] {
+            variants.push(Box::new(move |row| {
+                row.message_bytes = bytes;
+                if is_open {
+                    row.arrival = ArrivalModel::Open.into();
+                    row.target_rate_per_s = Some(500.0);
+                }
+            }));
+        }
+        let dir = tempfile::tempdir().unwrap();
+        sweep(dir.path(), 3, &variants);
+        let runs = dir.path().join("runs.csv");
+        ensure_column(&runs, "cpus");
+        set_cells(&runs, "cpus", "0.5", |line, row| {
+            line > 1 && row.iter().any(|cell| cell == "open") == limits_open_loops
+        });
+        let notes = table_notes(dir.path(), "effects");
+        assert_eq!(CPU_LIMIT.is_in(&notes), limits_open_loops, "{notes}");
+    }
+}
+
+#[test]
+fn a_note_names_rows_by_their_labels_if_their_settings_are_longer() {
+    let notes = table_notes(&committed("conditions"), "settings");
+    let names = "(affected: telegraft ×3, closed, 1 client; telegraft ×3, closed, 8 clients)";
+    assert!(notes.contains(names), "{notes}");
+}
+
+#[test]
+fn the_json_of_a_comparison_has_its_notes() {
+    let dir = tempfile::tempdir().unwrap();
+    let [prompt, rare] = RARE_WRITES.scenarios;
+    let before = [results(dir.path().join("before"), 3, prompt)];
+    for (name, scenario, has_note) in [("prompt", prompt, false), ("rare", rare, true)] {
+        let after = [results(dir.path().join(name), 3, scenario)];
+        let json = compare::sides(&before, &after, 0.03).unwrap().json();
+        assert_eq!(RARE_WRITES.is_in(&json), has_note, "{json}");
+    }
 }

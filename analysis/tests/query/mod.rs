@@ -78,7 +78,7 @@ fn assert_near(found: &Value, expected: f64) {
     );
 }
 
-fn committed(name: &str) -> PathBuf {
+pub(crate) fn committed(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../results")
         .join(name)

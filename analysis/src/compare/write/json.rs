@@ -63,6 +63,7 @@ impl Comparison {
             "not_judged": regressions.map(|check| &check.not_judged),
             "trend": self.trend.as_ref().map(trend),
             "warnings": warnings,
+            "notes": self.value_notes().iter().map(|note| note.sentence()).collect::<Vec<String>>(),
             "differs": self.other_differences,
             "unpaired": self.unpaired,
             "invalid": self.invalid,

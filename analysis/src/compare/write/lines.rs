@@ -139,7 +139,7 @@ impl Comparison {
         lines.collect()
     }
 
-    fn value_notes(&self) -> Vec<Note> {
+    pub(super) fn value_notes(&self) -> Vec<Note> {
         let mut shown = Shown::default();
         for line in self.lines() {
             shown.metrics.push(line.statistic.metric());

@@ -67,8 +67,6 @@ pub(crate) struct Column {
     pub(crate) role: Role,
     /// The metric whose notes the values get. A confidence interval has that of its value.
     pub(crate) metric: Option<Metric>,
-    /// Whether the metric is a percentile of deliveries.
-    pub(crate) is_delivery: bool,
     /// Whether terminals, which have little room, omit the column.
     pub(crate) page_only: bool,
     /// Whether the report omits the column too.
@@ -156,7 +154,6 @@ impl Column {
             kind,
             role: Role::ByPosition,
             metric: None,
-            is_delivery: false,
             page_only: false,
             file_only: false,
             data_only: false,

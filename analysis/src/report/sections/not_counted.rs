@@ -9,7 +9,7 @@ use crate::groups::settings::CLOSED;
 use crate::input::op::ALL;
 use crate::input::run::{P50, P99, Run, missed, recorded_percentile};
 use crate::lists::text_if;
-use crate::report::document::{Cell, Column, RowFacts, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{invalid_reason, latency};
 use crate::report::wording::context::Context;
@@ -45,10 +45,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let mut alone = Group::new(vec![run]);
         // This table shows the values that the others exclude.
         alone.included_runs = vec![run];
-        table.facts.push(RowFacts {
-            is_single_run: true,
-            ..notes::facts(&alone, run.name.clone())
-        });
+        table.facts.push(notes::facts(&alone, run.name.clone()));
         let reason = invalid_reason(run);
         let percentile = |per_mille: u64| match (run.row(ALL), run.latencies_of(ALL, "")) {
             (_, Some(latencies)) => latency(latencies.at(per_mille, run.total(missed))),

@@ -11,10 +11,10 @@ use crate::groups::group::{Group, MIN_DURABLE_FLUSHES};
 use crate::input::op::SEND;
 use crate::input::run::P50;
 use crate::input::system::has_system_file;
-use crate::lists::{listed, span, text_if};
+use crate::lists::{distinct, listed, span, text_if};
 use crate::number::{all_digits, sig3, spread};
 use crate::report::wording::audience::Audience;
-use crate::report::wording::caveats::{median, systems_with_delayed_ack};
+use crate::report::wording::caveats::{median, waits_for_ack};
 use crate::report::wording::cells::response_ms;
 use crate::report::wording::context::Context;
 use crate::report::wording::{phrases, site};
@@ -62,7 +62,8 @@ pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String>
 
 /// Explains why responses wait for a delayed ACK, if they do.
 pub(crate) fn delayed_ack(context: &Context<'_>, audience: Audience) -> Option<String> {
-    let systems = systems_with_delayed_ack(&context.all());
+    let waiting = context.select(waits_for_ack).into_iter();
+    let systems = distinct(waiting.map(|group| group.config().system.to_string()));
     let each = text_if(systems.len() > 1, "each of ");
     if systems.is_empty() {
         return None;

@@ -12,7 +12,6 @@ use crate::groups::causes::summarise;
 use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::input::run::Run;
-use crate::lists::distinct;
 use crate::number::{count, spread};
 use crate::report::document::OutputKind;
 use crate::report::wording::phrases::some_of;
@@ -72,12 +71,6 @@ fn frequent_causes(context: &Context<'_>, group: &Group<'_>) -> Vec<Caveat> {
         }
     }
     caveats
-}
-
-/// Names the systems whose responses wait for a delayed ACK.
-pub(crate) fn systems_with_delayed_ack(groups: &[&Group<'_>]) -> Vec<String> {
-    let waiting = groups.iter().filter(|group| waits_for_ack(group));
-    distinct(waiting.map(|group| group.config().system.to_string()))
 }
 
 /// Returns the notes that are caveats of a table of rates.

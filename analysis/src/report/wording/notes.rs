@@ -7,6 +7,7 @@ use super::caveats::waits_for_ack;
 use super::outages::explaining_timeout_ms;
 use super::varied::Distinctions;
 use crate::groups::group::Group;
+use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::input::run::Run;
 use crate::report::document::{Note, OutputKind, RowFacts, Shown, Table};
@@ -18,12 +19,11 @@ pub(crate) fn facts(group: &Group<'_>, name: String) -> RowFacts {
     let mut faults = group.runs.iter().flat_map(|run| &run.faults);
     RowFacts {
         name,
-        first_run: group.runs[0].name.clone(),
+        id: (group.runs[0].source, group.runs[0].name.clone()),
         system: config.system.to_string(),
-        is_single_run: false,
         trials: trials().count(),
         machine_and_build: group.runs[0].machine_and_build,
-        directory_and_pool: Some((group.runs[0].source, group.runs[0].pool())),
+        pool: Some(group.runs[0].pool()),
         has_faults: group.has_faults() || group.has(Metric::JoinTime),
         late_outages: group.per_trial(Run::late_outage),
         client_timeout_ms: explaining_timeout_ms(group),
@@ -56,16 +56,21 @@ fn has_paused_subscription(run: &Run) -> bool {
     faults.any(|fault| fault.plan.action == FaultAction::Pause) && run.has_listeners
 }
 
-/// Names each group by the settings in which it differs from the others.
+/// Names each group by the settings in which it differs from the others, or by its label in the
+/// column `system` if that is shorter. That label omits the workload, and may have no setting.
 pub(crate) fn shown(metrics: &[Metric], groups: &[&Group<'_>]) -> Shown {
     let distinctions = Distinctions::among(groups);
-    let name = |group: &Group<'_>| group.with_counted_faults(distinctions.label(&[group], None));
+    let row = |group: &&Group<'_>| {
+        let mut name = distinctions.label(&[group], None);
+        let has_one_workload = !distinctions.keys(group).contains(&Key::Workload);
+        if has_one_workload && !group.label.is_empty() && group.system().len() < name.len() {
+            name = group.system();
+        }
+        facts(group, group.with_counted_faults(name))
+    };
     Shown {
         metrics: metrics.to_vec(),
-        rows: groups
-            .iter()
-            .map(|group| facts(group, name(group)))
-            .collect(),
+        rows: groups.iter().map(row).collect(),
     }
 }
 

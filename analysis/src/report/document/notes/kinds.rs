@@ -18,7 +18,7 @@ pub(crate) const MIN_STEAL: f64 = 0.02;
 const MAX_NAMES_CHARS: usize = 80;
 
 /// The kinds, in the order in which outputs print them.
-#[derive(Clone, Copy, Debug, PartialEq, strum::VariantArray)]
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq, strum::VariantArray)]
 pub(crate) enum NoteKind {
     OtherMachine,
     OtherDirectory,
@@ -44,14 +44,13 @@ pub(crate) enum NoteKind {
 pub(crate) struct RowFacts {
     /// The row's name in the output.
     pub(crate) name: String,
-    /// Tells configurations with equal names apart.
-    pub(crate) first_run: String,
+    /// The directory and the name of the configuration's first run.
+    pub(crate) id: (usize, String),
     pub(crate) system: String,
-    pub(crate) is_single_run: bool,
     pub(crate) trials: usize,
     pub(crate) machine_and_build: usize,
-    /// The index of the directory, and that of its pool of trials. A search has neither.
-    pub(crate) directory_and_pool: Option<(usize, usize)>,
+    /// The index of its pool of trials. A search has none.
+    pub(crate) pool: Option<usize>,
     /// Whether a fault or a new replica changed the cluster during the load.
     pub(crate) has_faults: bool,
     pub(crate) late_outages: Vec<LateOutage>,
@@ -116,13 +115,18 @@ impl NoteKind {
             Self::Steal => metrics.iter().any(
                 |metric| matches!(metric, Metric::Response(at) if *at >= Percentile::from(P99)),
             ),
-            Self::CpuLimit => metrics.iter().any(|metric| metric.unit() == "ms"),
+            Self::CpuLimit => metrics.iter().any(|metric| match metric {
+                Metric::Response(_) | Metric::Mean | Metric::DeliveryLatency => true,
+                _ => output == OutputKind::SectionTable && metric.unit() == "ms",
+            }),
         }
     }
 
     /// Returns the note, if the rows need it.
-    pub(super) fn note(self, rows: &[RowFacts]) -> Option<Note> {
-        let all: Vec<&RowFacts> = rows.iter().collect();
+    pub(super) fn note<'r>(self, rows: impl Iterator<Item = &'r RowFacts>) -> Option<Note> {
+        // A configuration counts once, however many of its values are shown.
+        let repeated = grouped_by(rows, |&row| (&row.id, &row.name, row.steal.len()));
+        let all: Vec<&RowFacts> = repeated.iter().map(|same| same[0]).collect();
         let with_faults = having(&all, |row| row.has_faults);
         let (long, short) = match self {
             Self::OtherMachine => other_machine(&all)?,
@@ -140,7 +144,7 @@ impl NoteKind {
             Self::MixedProbes => mixed_probes(&all)?,
             Self::Steal => steal(&having(&all, |row| !row.steal.is_empty()))?,
             Self::CpuLimit => {
-                rows.iter().find(|row| row.has_cpu_limit)?;
+                all.iter().find(|row| row.has_cpu_limit)?;
                 in_both("latency under a CPU limit may include the limiter's pauses".to_owned())
             }
             Self::DelayedAcks => delayed_acks(&all)?,
@@ -167,19 +171,18 @@ fn having<'r>(rows: &[&'r RowFacts], applies: impl Fn(&RowFacts) -> bool) -> Vec
 /// Names the rows that a note `applies` to, or counts them if names are too long or ambiguous.
 /// The text is empty for all rows, and `None` for none.
 fn names(rows: &[&RowFacts], applies: impl Fn(&RowFacts) -> bool) -> Option<String> {
-    let noun = match rows.iter().find(|row| applies(row))? {
-        row if row.is_single_run => "run",
-        _ => "configuration",
-    };
-    let all = distinct(rows.iter().copied());
-    let (some, others): (Vec<&RowFacts>, Vec<_>) = all.iter().partition(|row| applies(row));
-    let names = distinct(some.iter().map(|row| row.name.as_str()));
-    let is_ambiguous = others.iter().any(|row| names.contains(&&*row.name));
-    let names = names.join("; ");
-    Some(if others.is_empty() {
+    let some = having(rows, &applies);
+    some.first()?;
+    let are_runs = rows.iter().all(|row| row.trials == 1);
+    let noun = if are_runs { "run" } else { "configuration" };
+    let mut by_name = grouped_by(rows.iter().copied(), |&row| &row.name);
+    by_name.retain(|same| same.iter().any(|row| applies(row)));
+    let is_ambiguous = by_name.iter().flatten().any(|row| !applies(row));
+    let names = join_non_empty(by_name.iter().map(|same| same[0].name.clone()), "; ");
+    Some(if some.len() == rows.len() {
         String::new()
     } else if is_ambiguous || !(1..=MAX_NAMES_CHARS).contains(&names.chars().count()) {
-        some_of(some.len(), all.len(), noun)
+        some_of(some.len(), rows.len(), noun)
     } else {
         names
     })
@@ -192,7 +195,7 @@ fn affected(rows: &[&RowFacts], applies: impl Fn(&RowFacts) -> bool) -> Option<S
 }
 
 fn mixed_probes(rows: &[&RowFacts]) -> Option<Wordings> {
-    let mixed = distinct(having(rows, |row| row.dissenting_probes > 0));
+    let mixed = having(rows, |row| row.dissenting_probes > 0);
     mixed.first()?;
     let counts = mixed.iter().map(|row| {
         let name = text_if(!row.name.is_empty(), format!(" ({})", row.name));
@@ -219,16 +222,13 @@ fn other_machine(rows: &[&RowFacts]) -> Option<Wordings> {
 
 /// Only a user's program may have other code in each directory, so only its plots name the rows.
 fn other_directory(rows: &[&RowFacts]) -> Option<Wordings> {
-    let origins = distinct(rows.iter().filter_map(|row| row.directory_and_pool));
-    let directories = distinct(origins.iter().map(|(directory, _)| directory));
+    let with_trials = having(rows, |row| row.pool.is_some());
+    let directories = distinct(with_trials.iter().map(|row| row.id.0));
     if directories.len() < 2 || other_machine(rows).is_some() {
         return None;
     }
-    let first = origins.iter().map(|(_, pool)| *pool).min()?;
-    let others = names(rows, |row| {
-        row.directory_and_pool
-            .is_some_and(|(_, pool)| pool != first)
-    });
+    let first = rows.iter().filter_map(|row| row.pool).min()?;
+    let others = names(rows, |row| row.pool.is_some_and(|pool| pool != first));
     Some((
         "the values come from several directories, so their trials are not paired".to_owned(),
         others.map(|others| format!("from another directory: {others}")),
@@ -237,7 +237,6 @@ fn other_directory(rows: &[&RowFacts]) -> Option<Wordings> {
 
 fn rare_writes(rows: &[&RowFacts]) -> Option<Wordings> {
     let affected = affected(rows, |row| !row.late_outages.is_empty())?;
-    let rows = distinct(rows);
     let outages = || rows.iter().flat_map(|row| &row.late_outages);
     let trials = rows.iter().map(|row| row.trials).sum();
     let trials = some_of(outages().count(), trials, "trial");

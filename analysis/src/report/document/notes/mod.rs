@@ -5,10 +5,12 @@
 
 mod kinds;
 
+use std::collections::HashSet;
+
 pub(crate) use kinds::{MIN_STEAL, NoteKind, RowFacts, steal_amount};
 use strum::VariantArray;
 
-use super::{Column, Table, Text};
+use super::{Table, Text};
 use crate::groups::metric::Metric;
 use crate::lists::capitalized;
 
@@ -82,14 +84,9 @@ impl Shown {
         let kinds = NoteKind::VARIANTS.iter();
         kinds
             .filter(|kind| kind.is_for(output) && kind.concerns(&self.metrics, output))
-            .filter_map(|kind| kind.note(&self.rows))
+            .filter_map(|kind| kind.note(self.rows.iter()))
             .collect()
     }
-}
-
-fn metrics(column: &Column) -> impl Iterator<Item = Metric> {
-    let delivery = column.is_delivery.then_some(Metric::DeliveryLatency);
-    column.metric.into_iter().chain(delivery)
 }
 
 impl Table {
@@ -101,13 +98,24 @@ impl Table {
 
     /// Returns the notes on the table's values. Many outputs drop columns, and so their notes.
     pub(crate) fn value_notes(&self) -> Vec<Note> {
-        let of_columns = self.columns.iter().flat_map(metrics);
-        let of_rows = self.shown_by_row.iter().flat_map(|(_, row)| &row.metrics);
-        let shown = Shown {
-            metrics: of_columns.chain(of_rows.copied()).collect(),
-            rows: self.facts.clone(),
-        };
-        shown.notes(self.output)
+        let kinds = NoteKind::VARIANTS.iter();
+        let kinds = kinds.filter(|kind| kind.is_for(self.output));
+        kinds.filter_map(|kind| self.value_note(*kind)).collect()
+    }
+
+    /// Judges only the configurations of which the table shows a metric that the note concerns.
+    fn value_note(&self, kind: NoteKind) -> Option<Note> {
+        let of_columns: Vec<Metric> = self.columns.iter().filter_map(|one| one.metric).collect();
+        if kind.concerns(&of_columns, self.output) {
+            return kind.note(self.facts.iter());
+        }
+        let rows = self.shown_by_row.iter().map(|(_, row)| row);
+        let concerned = rows.filter(|row| kind.concerns(&row.metrics, self.output));
+        let ids: HashSet<_> = concerned
+            .flat_map(|row| &row.rows)
+            .map(|one| &one.id)
+            .collect();
+        kind.note(self.facts.iter().filter(|one| ids.contains(&one.id)))
     }
 
     /// Returns the notes on one value. If its row declares nothing, a metric gets those of all rows.
@@ -116,8 +124,10 @@ impl Table {
         let column = &self.columns[column - usize::from(is_interval)];
         let declared = self.shown_by_row.iter().find(|(at, _)| *at == row);
         let mut shown = declared.map_or_else(Shown::default, |(_, shown)| shown.clone());
-        if column.metric.is_some() {
-            shown.metrics = metrics(column).collect();
+        if let Some(metric) = column.metric {
+            // Only the row says whether a percentile is one of deliveries.
+            shown.metrics.retain(|one| *one == Metric::DeliveryLatency);
+            shown.metrics.push(metric);
             if declared.is_none() {
                 shown.rows.clone_from(&self.facts);
             }

@@ -120,11 +120,10 @@ impl Dataset for Results<'_> {
     fn facts(&self, row: Row, name: String) -> Option<RowFacts> {
         let entry = &self.entries[row];
         let mut facts = notes::facts(&entry.group, name);
-        facts.is_single_run = self.split.by_trial;
         if entry.search.is_some() || !entry.depends_on_load(Metric::P99) {
             facts.steal.clear();
         }
-        facts.directory_and_pool.take_if(|_| entry.search.is_some());
+        facts.pool.take_if(|_| entry.search.is_some());
         Some(facts)
     }
 

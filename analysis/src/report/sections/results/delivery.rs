@@ -14,6 +14,7 @@ use crate::number::{count, sig3};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
+use crate::report::wording::notes;
 use crate::report::wording::phrases::{NO_SIGNIFICANT_DIFFERENCE, insignificant_change};
 use crate::report::wording::varied::label_among;
 
@@ -139,7 +140,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let percentiles = &context.data.percentiles | &BTreeSet::from([P50, P99, 1000].map(Into::into));
     let percentile_columns = percentiles.iter().map(|percentile| Column {
         header: Column::percentile("", *percentile).header,
-        is_delivery: true,
         ..Column::percentile("seen ", *percentile)
     });
     let mut columns = COLUMNS.to_vec();
@@ -169,7 +169,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::number(group.mean_cores(|run| run.cpu_time(Replicas::All))),
             cells::trials(group),
         ]);
-        table.about(&[group]).row(row);
+        let shown = notes::shown(&[Metric::DeliveryLatency], &[group]);
+        table.showing(shown).row(row);
     }
     table
 }

@@ -64,9 +64,6 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
     let mut table = context.table(TableId::ReplicaCosts, CAPTION, &rows.concat(), &columns);
     table.notes.extend(lost_quorum_note(&rows.concat()));
     table.notes.extend(cpu_limit_explanation(&rows));
-    let mut with_latency = rows.concat();
-    with_latency.retain(|group| group.is_open());
-    table.facts = notes::shown(&[], &with_latency).rows;
     let mut method_notes = String::new();
     let mut spans_directories = false;
     let mut has_ranges = false;

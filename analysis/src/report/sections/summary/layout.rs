@@ -1,6 +1,8 @@
 //! Selects the tables, headlines and facts of a printed summary. They are kept apart from
 //! [`Summary`], because a new field would break that public struct.
 
+use std::collections::HashSet;
+
 use self::ColumnFilter::{AllBut, Only};
 use super::Summary;
 use super::facts::{Fact, facts, value_notes};
@@ -140,12 +142,10 @@ impl Layout {
         // The facts describe the experiment, so the tables need not repeat that. Nor do they
         // repeat a note.
         let facts = facts(context, &summary.rows);
-        let mut stated: Vec<_> = value_notes(context).iter().map(|note| note.kind).collect();
+        let mut stated: HashSet<_> = value_notes(context).iter().map(|note| note.kind).collect();
         for table in results.iter_mut().chain(&mut tables) {
             table.set_up.clear();
-            let notes = table.value_notes();
-            table.fix_value_notes(|note| !stated.contains(&note.kind));
-            stated.extend(notes.iter().map(|note| note.kind));
+            table.fix_value_notes(|note| stated.insert(note.kind));
             count_equal_faults(context, table);
             *table = table.for_readers();
         }

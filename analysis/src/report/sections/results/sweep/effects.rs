@@ -194,16 +194,10 @@ fn point(group: &Group<'_>, setting: Setting, metric: Metric) -> (String, f64) {
     (setting.amount(group.config()), value)
 }
 
-fn all_effects<'c>(context: &'c Context<'c>) -> Vec<Effect<'c>> {
-    let varied = context.varied.iter();
-    varied
-        .flat_map(|varied| setting_effects(context, varied.setting))
-        .collect()
-}
-
 /// Returns the comparisons of all varied settings.
 pub(crate) fn comparisons(context: &Context<'_>) -> Vec<Comparison> {
-    let all = all_effects(context).into_iter();
+    let varied = context.varied.iter();
+    let all = varied.flat_map(|varied| setting_effects(context, varied.setting));
     all.map(|effect| effect.comparison).collect()
 }
 
