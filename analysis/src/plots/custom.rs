@@ -14,7 +14,7 @@ const MIN_PANEL_HEIGHT: f64 = 60.0;
 /// labels on the vertical axis.
 const MIN_FLAT_PANEL_HEIGHT: f64 = 40.0;
 
-/// The smallest share of a given height that the panels get together, unless they may be flat.
+/// The smallest share of a given height that a subtitle of several lines must leave to the panels.
 const MIN_DATA_SHARE: f64 = 0.25;
 
 /// The largest share of a given height that the notes may take, so that the data keep most of it.
@@ -135,8 +135,10 @@ impl Custom {
     pub(super) fn panel_height(&self, reserved: f64, rows: usize) -> Option<f64> {
         let min_height = if self.allows_flat_panels {
             MIN_FLAT_PANEL_HEIGHT
-        } else {
+        } else if self.subtitle_lines().len() > 1 {
             MIN_PANEL_HEIGHT.max(MIN_DATA_SHARE * self.height? / float(rows))
+        } else {
+            MIN_PANEL_HEIGHT
         };
         Some(((self.height? - reserved) / float(rows)).max(min_height))
     }

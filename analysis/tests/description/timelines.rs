@@ -105,10 +105,10 @@ fn a_flat_plot_keeps_its_mark_and_labels_a_planned_fault_before_the_reactions() 
 }
 
 #[test]
-fn the_subtitle_and_the_labels_of_events_leave_the_data_a_quarter_of_the_height() {
+fn a_long_subtitle_above_labels_of_events_leaves_the_data_a_quarter_of_the_height() {
     let events: Vec<String> = (1..=3).map(|id| format!("5.0,pause,{id},")).collect();
     let dir = run_with(&events);
-    for height_mm in 52..=62 {
+    for height_mm in 56..=66 {
         let size = format!("6x{}cm", f64::from(height_mm) / 10.0);
         let svg = svg(&query(dir.path()), &over_time(Some(&size)));
         let document = roxmltree::Document::parse(&svg).unwrap();
