@@ -492,3 +492,22 @@ fn the_json_of_a_comparison_has_its_notes() {
         assert_eq!(RARE_WRITES.is_in(&json), has_note, "{json}");
     }
 }
+
+#[test]
+fn a_transposed_latex_table_keeps_its_notes() {
+    let dir = tempfile::tempdir().unwrap();
+    let paths = [3, 5].map(|replicas| {
+        let path = results(
+            dir.path().join(replicas.to_string()),
+            replicas,
+            Scenario::Steady,
+        );
+        (STEAL.edit)(&path);
+        path
+    });
+    let out = dir.path().join("report");
+    report::write_all(&paths, &out).unwrap();
+    let latex = fs::read_to_string(out.join("tables/replicas.tex")).unwrap();
+    assert!(latex.contains("\np99 ratio & "), "{latex}");
+    assert!(STEAL.is_in(&latex), "{latex}");
+}

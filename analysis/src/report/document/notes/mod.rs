@@ -106,16 +106,15 @@ impl Table {
     /// Judges only the configurations of which the table shows a metric that the note concerns.
     fn value_note(&self, kind: NoteKind) -> Option<Note> {
         let of_columns: Vec<Metric> = self.columns.iter().filter_map(|one| one.metric).collect();
-        if kind.concerns(&of_columns, self.output) {
-            return kind.note(self.facts.iter());
-        }
+        let concerns_all = kind.concerns(&of_columns, self.output);
         let rows = self.shown_by_row.iter().map(|(_, row)| row);
         let concerned = rows.filter(|row| kind.concerns(&row.metrics, self.output));
         let ids: HashSet<_> = concerned
             .flat_map(|row| &row.rows)
             .map(|one| &one.id)
             .collect();
-        kind.note(self.facts.iter().filter(|one| ids.contains(&one.id)))
+        let facts = self.facts.iter();
+        kind.note(facts.filter(|one| concerns_all || ids.contains(&one.id)))
     }
 
     /// Returns the notes on one value. If its row declares nothing, a metric gets those of all rows.

@@ -66,10 +66,12 @@ impl Table {
                 .chain(cells)
                 .collect()
         };
+        let mut table = self.clone();
+        table.fix_value_notes(|_| true);
         Some(Table {
             columns: vec![Column::text("", ""); self.rows.len() + 1],
             rows: self.columns.iter().enumerate().map(row).collect(),
-            ..self.clone()
+            ..table
         })
     }
 }
