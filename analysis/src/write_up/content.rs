@@ -188,7 +188,7 @@ impl<'a> RowKeys<'a> {
             .unwrap_or_default()
     }
 
-    /// Returns the preferred rows that match, or else all rows that match; `None` if none does.
+    /// Returns the rows that match, the preferred ones first; `None` if none does.
     fn matching(
         &self,
         keys: &[String],
@@ -196,11 +196,8 @@ impl<'a> RowKeys<'a> {
         matches: impl Fn(&str, &str) -> bool,
     ) -> Option<Vec<usize>> {
         let fits = |index: &usize| matches(&normalized(&keys[*index]), wanted);
-        let preferred = self.table.preferred_rows.iter().copied();
-        let mut found: Vec<usize> = preferred.filter(fits).collect();
-        if found.is_empty() {
-            found = (0..keys.len()).filter(fits).collect();
-        }
+        let mut found: Vec<usize> = (0..keys.len()).filter(fits).collect();
+        found.sort_by_cached_key(|index| !self.table.preferred_rows.contains(index));
         (!found.is_empty()).then_some(found)
     }
 

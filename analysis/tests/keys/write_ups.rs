@@ -41,24 +41,49 @@ fn quote(results: &Path, key: &str) -> (f64, Vec<String>) {
     (digits.parse().unwrap(), warnings)
 }
 
-/// Returns the mean of the sends' `ok_per_s` in `runs.csv`.
-fn stored_rate(results: &Path, replicas: &str) -> f64 {
+/// Returns the mean throughput of the operations `ops` in `runs.csv`, over three trials.
+fn stored_rate(results: &Path, ops: &[&str], setting: &str, value: &str) -> f64 {
     let text = fs::read_to_string(results.join("runs.csv")).unwrap();
     let lines: Vec<Vec<&str>> = text.lines().map(|line| line.split(',').collect()).collect();
     let column = |name| lines[0].iter().position(|cell| *cell == name).unwrap();
     let rates: Vec<f64> = lines
         .iter()
-        .filter(|cells| cells[column("op")] == "send" && cells[column("replicas")] == replicas)
+        .filter(|cells| ops.contains(&cells[column("op")]) && cells[column(setting)] == value)
         .map(|cells| cells[column("ok_per_s")].parse().unwrap())
         .collect();
-    rates.iter().sum::<f64>() / rates.len() as f64
+    rates.iter().sum::<f64>() / 3.0
 }
 
 #[test]
 fn a_key_that_fits_several_rows_keeps_its_value_and_gets_a_key_for_each_row() {
     let dir = tempfile::tempdir().unwrap();
     let results = results(dir.path().join("sizes"), &[1, 3, 5]);
-    let (first, warnings) = quote(&results, "throughput/write-heavy/send/pooled_per_s");
+    let rates = ["1", "3", "5"].map(|size| stored_rate(&results, &["send"], "replicas", size));
+    assert_offers_each_row(&results, "throughput/write-heavy/send/pooled_per_s", rates);
+}
+
+#[test]
+fn a_key_that_means_the_main_row_gets_the_keys_of_the_others_too() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("clients");
+    let variants = [1, 16, 64].map(|clients| -> Variant {
+        Box::new(move |row| {
+            row.clients = clients;
+            row.connections = clients;
+            row.ok = 100 * clients as u64;
+        })
+    });
+    steady_sweep(&path, 3, &variants);
+    report::write_all(std::slice::from_ref(&path), &path).unwrap();
+    let rates =
+        ["1", "16", "64"].map(|count| stored_rate(&path, &["send", "read"], "clients", count));
+    assert_offers_each_row(&path, "summary/write-heavy/3/ops_per_s", rates);
+}
+
+/// Checks that `key` takes the first of three rows, which have these `rates`, and that its warning
+/// has a key for each.
+fn assert_offers_each_row(results: &Path, key: &str, rates: [f64; 3]) {
+    let (first, warnings) = quote(results, key);
     let [warning] = warnings.as_slice() else {
         panic!("{warnings:?}");
     };
@@ -66,10 +91,10 @@ fn a_key_that_fits_several_rows_keeps_its_value_and_gets_a_key_for_each_row() {
     // The first quoted word is the author's key.
     let offered: Vec<&str> = warning.split('`').skip(3).step_by(2).collect();
     assert_eq!(offered.len(), 3, "{warning}");
-    assert_eq!(quote(&results, offered[0]).0, first);
-    for (key, replicas) in offered.into_iter().zip(["1", "3", "5"]) {
-        let (value, warnings) = quote(&results, key);
-        let error = value / stored_rate(&results, replicas) - 1.0;
+    assert_eq!(quote(results, offered[0]).0, first);
+    for (key, rate) in offered.into_iter().zip(rates) {
+        let (value, warnings) = quote(results, key);
+        let error = value / rate - 1.0;
         assert!(error.abs() < 0.005, "{key}: {value}");
         assert!(warnings.is_empty(), "{warnings:?}");
     }
