@@ -120,6 +120,15 @@ impl<'a> Capacity<'a> {
         Some(estimate.lowest_failing?.rate_per_s)
     }
 
+    /// Returns the valid probes of the highest rate, from all estimates.
+    pub(crate) fn probes_at_result(&self) -> Vec<&'a ProbeRow> {
+        let rate = self.rate_per_s();
+        let probes = self.source.probes.iter();
+        probes
+            .filter(|probe| probe.valid && Some(probe.rate_per_s) == rate)
+            .collect()
+    }
+
     pub(crate) fn rates_per_s(&self) -> Vec<f64> {
         self.searches
             .iter()

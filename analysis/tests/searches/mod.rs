@@ -409,11 +409,16 @@ fn a_row_that_pools_probes_which_disagreed_has_an_explanation() {
     }
     for text in outputs {
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        let (_, rest) = text.split_once(&count).expect(&text);
+        let (_, rest) = text.rsplit_once(&count).expect(&text);
         let (name, reason) = rest.split_once("missed the SLO.").expect(&text);
         assert!(name.contains("700"), "{text}");
         assert!(reason.contains("judges each probe separately"), "{text}");
     }
+    let paper = dir.path().join("paper");
+    report::write_paper(&[dir.path().to_owned()], &paper).unwrap();
+    let text = fs::read_to_string(paper.join("generated/abstract.tex")).unwrap();
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(text.contains(&format!("{count} missed the SLO")), "{text}");
 
     let agreeing = tempfile::tempdir().unwrap();
     probes(agreeing.path(), &THREE_SEARCHES[..6]);

@@ -458,7 +458,7 @@ fn saturation_names_the_rates_without_a_valid_run() {
     let draft = report::draft(&[dir.path().to_owned()]).unwrap();
     assert_has(
         answer(&draft, Question::Sweep),
-        &["at least 500", "no valid run at 2,000"],
+        &["at least 500", "no valid run with 2,000"],
     );
     assert_has(&draft.styled_summary(""), &["⚠ No valid run at 2,000"]);
     let row = &json(&draft)["tables"]["saturation"]["rows"][0];

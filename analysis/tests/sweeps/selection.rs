@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
+use telegraft_analysis::write_up::write_up_with;
 use telegraft_formats::results::{EventRow, ResultDir, SCHEMA_VERSION};
 use telegraft_test_support::{ensure_column, set_cells};
 
@@ -63,6 +64,23 @@ fn throughput(path: &Path, nth: usize) -> f64 {
     let rows = runs.rows.into_iter().map(|(_, row)| row);
     let own = rows.filter(|row| row.run_id.starts_with(&format!("variant-{nth}-")));
     own.map(|row| row.ok as f64 / row.duration_s).sum::<f64>() / 3.0
+}
+
+fn change_kernel(path: &Path) {
+    let dir = ResultDir::open(path).unwrap();
+    let mut environment = dir.read_environment().unwrap();
+    environment.kernel += ".1";
+    fs::remove_file(path.join("environment.json")).unwrap();
+    dir.write_environment(&environment).unwrap();
+}
+
+/// Returns the abstract of the paper on one line, with plain spaces.
+fn abstract_text(paths: &[PathBuf]) -> String {
+    let out = tempfile::tempdir().unwrap();
+    report::write_paper(paths, out.path()).unwrap();
+    let text = fs::read_to_string(out.path().join("generated/abstract.tex")).unwrap();
+    let text = text.replace('~', " ").replace("\\allowbreak{}", "");
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 fn markdown(paths: &[PathBuf]) -> String {
@@ -197,6 +215,19 @@ fn the_system_that_was_named_first_is_the_baseline_and_the_files_keep_their_rows
         assert!(text.contains("old → new"), "{text}");
         assert!(!text.contains("new → old"), "{text}");
     }
+    draft.write(&paths[0]).unwrap();
+    let file = dir.path().join("text.md");
+    fs::write(
+        &file,
+        "<!-- telegraft:table effects -->\n<!-- /telegraft -->\n",
+    )
+    .unwrap();
+    write_up_with(&paths, &[], &paths[0], &file, false).unwrap();
+    for file in [file, paths[0].join("tables/effects.md")] {
+        let text = fs::read_to_string(file).unwrap();
+        assert!(text.contains("old → new"), "{text}");
+        assert!(!text.contains("new → old"), "{text}");
+    }
     let rates = [0, 1, 2, 3].map(|nth| throughput(&paths[0], nth));
     let text = first_screen(&paths);
     let sentence = finding(&text, "Going from old to new (4 clients");
@@ -240,6 +271,68 @@ fn the_first_directory_of_a_program_counts_although_a_later_one_has_a_larger_eff
         assert_values(sentence, "raises throughput from", &ends);
         assert!(!sentence.contains("largest"), "{sentence}");
     }
+}
+
+#[test]
+fn the_first_machine_counts_although_another_has_a_larger_effect() {
+    let dir = tempfile::tempdir().unwrap();
+    let new = results(
+        dir.path(),
+        "new",
+        SUITE,
+        vec![load(1, 1_000), load(8, 1_500)],
+    );
+    let old = results(dir.path(), "old", SUITE, vec![load(1, 100), load(8, 800)]);
+    change_kernel(&old);
+    for paths in [[new.clone(), old.clone()], [old, new]] {
+        let text = first_screen(&paths);
+        let sentence = finding(&text, "Going from 1 client to 8 clients");
+        let ends = [0, 1].map(|nth| throughput(&paths[0], nth));
+        assert_values(sentence, "raises throughput from", &ends);
+        assert!(!sentence.contains("largest"), "{sentence}");
+    }
+}
+
+#[test]
+fn the_section_of_a_sweep_names_a_rate_without_a_valid_run() {
+    let dir = tempfile::tempdir().unwrap();
+    let variants = [500_u32, 1_000, 2_000].map(|rate| {
+        variant(move |row| {
+            row.arrival = "open".into();
+            row.target_rate_per_s = Some(f64::from(rate));
+            if rate == 2_000 {
+                row.verdict = "invalid:generator-saturated".into();
+            }
+        })
+    });
+    let text = markdown(&[results(dir.path(), "rates", SUITE, variants.into())]);
+    let sentence = finding(&text, "Going from 500 ops/s offered to 1,000");
+    assert!(sentence.contains("no valid run with 2,000"), "{sentence}");
+    assert_eq!(text.matches(sentence).count(), 2, "{text}");
+}
+
+#[test]
+fn an_abstract_names_each_of_many_configurations_once() {
+    let dir = tempfile::tempdir().unwrap();
+    let variants = [
+        ("first", 300, 1_000.0),
+        ("second", 600, 2_000.0),
+        ("third", 900, 4_000.0),
+    ];
+    let variants = variants.map(|(workload, sends, median_us)| {
+        variant(move |row| {
+            row.workload = workload.to_owned();
+            row.ok = sends;
+            row.response_mean_us = Some(median_us);
+        })
+    });
+    let path = results(dir.path(), "workloads", SUITE, variants.into());
+    let text = abstract_text(std::slice::from_ref(&path));
+    let rates = [0, 1, 2].map(|nth| throughput(&path, nth));
+    assert_values(&text, "The throughput is", &rates);
+    assert_values(&text, "the p50 latency is", &[1.0, 2.0, 4.0]);
+    assert!(text.contains(" ms, respectively."), "{text}");
+    assert_eq!(text.matches("with second").count(), 1, "{text}");
 }
 
 /// Writes a directory in which these replicas fail at these times, for the rest of the run.
@@ -367,11 +460,7 @@ fn a_point_from_another_directory_or_build_is_drawn_but_gets_no_ratio() {
             results(dir.path(), "tuesday", SUITE, vec![load(7, 900)]),
         ];
         if origin.contains("build") {
-            let later = ResultDir::open(&paths[1]).unwrap();
-            let mut environment = later.read_environment().unwrap();
-            environment.kernel += ".1";
-            fs::remove_file(paths[1].join("environment.json")).unwrap();
-            later.write_environment(&environment).unwrap();
+            change_kernel(&paths[1]);
         }
         let out = dir.path().join("out");
         let text = report::write_all(&paths, &out).unwrap().markdown;

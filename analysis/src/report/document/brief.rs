@@ -5,7 +5,7 @@ use crate::input::op::ALL;
 
 impl Table {
     /// Returns the table without per-operation rows, intervals on fixed rates, and file-only
-    /// rows and columns.
+    /// columns.
     pub(crate) fn brief(&self) -> Table {
         let mut table = self.clone();
         table.preferred_rows.clear();
@@ -16,9 +16,6 @@ impl Table {
                     *cell = Cell::Unknown;
                 }
             }
-        }
-        for at in std::mem::take(&mut table.file_only_rows).into_iter().rev() {
-            table.rows.remove(at);
         }
         table.keep_total_rows();
         table.for_readers().without_columns(|column, cells| {

@@ -330,8 +330,8 @@ pub(crate) fn table(all: &[Comparison]) -> Table {
     table_after(all, all)
 }
 
-/// Returns a table of the `shown` comparisons. Its files begin with the `fixed` ones, and add the
-/// other shown ones at the end.
+/// Returns a table of the `shown` comparisons. CSV and JSON begin with the `fixed` ones, and add
+/// the other shown ones at the end.
 pub(crate) fn table_after(fixed: &[Comparison], shown: &[Comparison]) -> Table {
     let [fixed_keys, shown_keys]: [HashSet<_>; 2] =
         [fixed, shown].map(|rows| rows.iter().map(Comparison::key).collect());
@@ -345,7 +345,7 @@ pub(crate) fn table_after(fixed: &[Comparison], shown: &[Comparison]) -> Table {
             table.preferred_rows.push(at);
         }
         if !shown_keys.contains(&row.key()) {
-            table.file_only_rows.push(at);
+            table.data_only_rows.push(at);
         }
     }
     table

@@ -136,6 +136,16 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Finding> {
     if all.is_empty() {
         all.extend(readings::load(context));
     }
+    with_failures(context, all)
+}
+
+/// Returns the finding on the only swept setting, for its section.
+pub(crate) fn on_setting(context: &Context<'_>, setting: Setting) -> Option<Finding> {
+    with_failures(context, vec![step::end_to_end(context, setting)?]).pop()
+}
+
+/// Lets the first of `all` findings name the configurations without a valid run.
+fn with_failures(context: &Context<'_>, mut all: Vec<Finding>) -> Vec<Finding> {
     let lacks_results = |group: &&Group<'_>| {
         let metric = group.leading_metric();
         group.included_runs.is_empty() && group.with_usable_invalid_runs(metric).is_none()

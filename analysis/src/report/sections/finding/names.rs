@@ -25,6 +25,9 @@ pub(crate) fn label_along(
 ) -> String {
     sweep::label_with(context, points, along, &|key, group| match key {
         Key::Of(Setting::Fault) if group.has_faults() => fault(context, group),
+        Key::Of(setting @ (Setting::Rtt | Setting::SyncTime)) => {
+            english::setting(setting, group.config())
+        }
         _ => varied::phrase(key, group),
     })
 }

@@ -25,6 +25,11 @@ fn parenthesized(remarks: &[&str]) -> String {
     text_if(!remarks.is_empty(), format!(" ({remarks})"))
 }
 
+fn with_conditions(sentence: &str, qualifiers: &str) -> String {
+    let conditions = format!(" Conditions: {qualifiers}.");
+    sentence.to_owned() + &text_if(!qualifiers.is_empty(), conditions)
+}
+
 impl Finding {
     /// Returns the full sentence, followed by its caveats.
     pub(crate) fn text(&self) -> String {
@@ -36,17 +41,19 @@ impl Finding {
         match &self.content {
             Content::Step(step) => step.sentence(form, &qualifiers),
             Content::Readings { faults, by_metric } => {
-                let qualifiers = parenthesized(&[&qualifiers]);
-                let clauses = by_metric.iter().map(|list| metric_clause(list, form));
-                let clauses = join_non_empty(clauses, ", and ");
+                let remark = parenthesized(&[&qualifiers]);
+                let clauses = metric_clauses(by_metric, form);
                 match faults {
-                    Some(faults) => format!("After {faults}{qualifiers}, {clauses}."),
-                    None => format!("{}{qualifiers}.", capitalized(&clauses)),
+                    Some(faults) => format!("After {faults}{remark}, {clauses}."),
+                    None if by_metric[0].len() == 1 => {
+                        format!("{}{remark}.", capitalized(&clauses))
+                    }
+                    // In parentheses, they would seem to belong to the last configuration.
+                    None => with_conditions(&(capitalized(&clauses) + "."), &qualifiers),
                 }
             }
             Content::Answer { full, .. } if form == Form::Full => full.clone(),
-            Content::Answer { short, .. } if qualifiers.is_empty() => short.clone(),
-            Content::Answer { short, .. } => format!("{short} Conditions: {qualifiers}."),
+            Content::Answer { short, .. } => with_conditions(short, &qualifiers),
         }
     }
 }
@@ -55,8 +62,7 @@ impl Step {
     fn sentence(&self, form: Form, qualifiers: &str) -> String {
         let [from, to] = &self.sides;
         let conditions = parenthesized(&[&self.conditions, qualifiers]);
-        let predicates = self.changes.iter().map(|change| change.predicate_in(form));
-        let predicates = join_non_empty(predicates, ", and ");
+        let predicates = series(self.changes.iter().map(|change| change.predicate_in(form)));
         let mut clauses = vec![format!(
             "Going from {from} to {to}{conditions} {predicates}"
         )];
@@ -73,14 +79,36 @@ impl Step {
     }
 }
 
-/// Gives one metric of some configurations.
-fn metric_clause(readings: &[Reading], form: Form) -> String {
-    if readings.iter().all(Reading::is_without_outage) {
-        return "writes continue without an outage".to_owned();
+/// Joins clauses as in `a, and b` or `a, b, and c`.
+fn series(clauses: impl IntoIterator<Item = String>) -> String {
+    let clauses: Vec<String> = clauses.into_iter().collect();
+    match &clauses[..] {
+        [head @ .., last] if !head.is_empty() => format!("{}, and {last}", head.join(", ")),
+        _ => clauses.concat(),
     }
-    let values = readings.iter().map(|reading| reading.labelled_value(form));
-    let metric = readings[0].metric.header();
-    format!("the {metric} is {}", listed(values, "and"))
+}
+
+/// Gives each metric of some configurations. A short form does not repeat a long list of names.
+fn metric_clauses(by_metric: &[Vec<Reading>], form: Form) -> String {
+    let mut clauses = Vec::new();
+    let mut last_labels = Vec::new();
+    for readings in by_metric {
+        if readings.iter().all(Reading::is_without_outage) {
+            clauses.push("writes continue without an outage".to_owned());
+            continue;
+        }
+        let labels: Vec<&str> = readings.iter().map(|reading| &*reading.label).collect();
+        let values = if form != Form::Full && labels.len() > 2 && labels == last_labels {
+            let values = readings.iter().map(|reading| reading.value(form));
+            listed(values, "and") + ", respectively"
+        } else {
+            let values = readings.iter().map(|reading| reading.labelled_value(form));
+            listed(values, "and")
+        };
+        clauses.push(format!("the {} is {values}", readings[0].metric.header()));
+        last_labels = labels;
+    }
+    series(clauses)
 }
 
 /// Gives some metrics of one configuration.

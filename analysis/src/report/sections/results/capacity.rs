@@ -5,7 +5,7 @@ use telegraft_formats::results::SettingValue;
 use super::sweep::command_paths;
 use crate::groups::key::Key;
 use crate::groups::search::{Capacity, SearchCaveat, capacities};
-use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if};
+use crate::lists::{distinct, grouped_by, join_non_empty, listed, some_of, text_if};
 use crate::number::{Number, all_digits};
 use crate::report::document::{Cell, Column, Doubt, Figure, Table, TableId, Text, doubts};
 use crate::report::query::{MAX_RATE, PlotLayout, Results, TableLayout, View};
@@ -108,6 +108,15 @@ fn sentence(name: &str, capacity: &Capacity<'_>, is_short: bool) -> String {
         text += &format!(
             " In the {estimate} estimate, the lowest failing rate was {} ops/s.",
             all_digits(failing)
+        );
+    }
+    let probes = capacity.probes_at_result();
+    let missed = probes.iter().filter(|probe| !probe.meets).count();
+    if missed > 0 {
+        text += &format!(
+            " At {} ops/s, {} missed the SLO.",
+            all_digits(probes[0].rate_per_s),
+            some_of(missed, probes.len(), "valid probe")
         );
     }
     if let Some(few) = capacity.few_samples() {

@@ -92,7 +92,7 @@ impl MetricChange {
             values.unit
         );
         let basis = text_if(values.differ_from_ratio, " from per-trial values");
-        let untested = text_if(self.verdict == Verdict::Untested, "untested");
+        let untested = text_if(self.verdict == Verdict::Untested, "too few trials for a CI");
         let [size, interval] = match form {
             Form::Full => [size + &basis, interval],
             Form::WithRatio => [self.number(ratio, None) + self.unit() + &basis, untested],

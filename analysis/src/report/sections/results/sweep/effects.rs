@@ -17,7 +17,7 @@ use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::mean;
 use crate::report::document::{Shown, Table, TableId, Text};
 use crate::report::query::{Results, TableLayout, View};
-use crate::report::sections::finding::Finding;
+use crate::report::sections::finding::{Finding, on_setting};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::effects::{self, Comparison, Curve, Ratio};
@@ -257,7 +257,7 @@ fn finding(context: &Context<'_>, setting: Setting) -> Option<Finding> {
     if context.swept().any(|varied| varied.setting != setting) {
         return None;
     }
-    step::end_to_end(context, setting)
+    on_setting(context, setting)
 }
 
 /// Returns the finding on a setting, or else refers to the table with its results.

@@ -92,12 +92,6 @@ pub(super) fn clause(curve: &[&Group<'_>]) -> Option<String> {
     })
 }
 
-/// Names the rates without a valid run, at which the curve may saturate too.
-pub(super) fn gap_sentence(curve: &[&Group<'_>]) -> Option<String> {
-    let rates = unmeasured_rates(curve.first()?.config(), &Saturation::find(curve))?;
-    Some(format!("There is no valid run at {rates} ops/s."))
-}
-
 /// Names the rates without a valid run: `2,000` or `2,000 to 6,000`.
 fn unmeasured_rates(row: &RunLine, saturation: &Saturation) -> Option<String> {
     span(saturation.unmeasured_per_s.iter().copied(), |rate| {

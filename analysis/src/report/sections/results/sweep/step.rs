@@ -98,11 +98,9 @@ fn saturation_alone(context: &Context<'_>, setting: Setting) -> Option<Finding> 
         return None;
     };
     let sentence = capitalized(&saturation::clause(curve)?) + ".";
-    let mut caveats = present([saturation::gap_sentence(curve)]);
-    caveats.extend(uncovered(context, setting, curve));
     Some(Finding {
         qualifiers: qualifiers(context, curve, &[setting], &[]),
-        caveats,
+        caveats: uncovered(context, setting, curve),
         ..Finding::from_sentence(anchor(setting), sentence)
     })
 }
@@ -207,6 +205,14 @@ impl<'c> Effects<'c> {
             });
         }
         prefer(&mut candidates, has_subject);
+        // The first directory's machine and build count, as they do for the macros.
+        let baselines = candidates.iter().map(|effect| effect.baseline);
+        if let Some(first) = baselines.min_by_key(|baseline| baseline.directory()) {
+            candidates.retain(|effect| {
+                effect.baseline.directory() == first.directory()
+                    || effect.baseline.runs[0].machine_and_build == first.runs[0].machine_and_build
+            });
+        }
         prefer(&mut candidates, |effect| {
             effect.metric != Metric::AchievedPerS || !effect.baseline.is_open()
         });
