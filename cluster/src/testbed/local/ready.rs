@@ -108,14 +108,12 @@ impl LocalCluster {
                     if !self.extras.needs_only_majority || (all && self.exits().is_empty()) {
                         return Ok(());
                     }
-                    match self.leader_status().await {
-                        Some(leader) => {
-                            if self.accept_absent(&leader, &healths, is_over).await? {
-                                return Ok(());
-                            }
+                    if let Some(leader) = self.leader_status().await {
+                        if self.accept_absent(&leader, &healths, is_over).await? {
+                            return Ok(());
                         }
-                        None if is_over => return Err(self.no_leader(timeout, &healths)),
-                        None => {}
+                    } else if is_over {
+                        return Err(self.no_leader(timeout, &healths));
                     }
                 }
             } else {
