@@ -2,7 +2,6 @@
 //!
 //! A URL may have a user with a password, a path prefix and a trailing slash. Errors never quote it.
 
-mod connection;
 pub mod distance;
 mod pool;
 mod server;
@@ -66,7 +65,7 @@ enum Cause {
 
 impl ReplicaClient {
     /// Creates a client whose requests take `limit` at most, each with its whole answer. A far replica gets [more](distance). The
-    /// client keeps connections open.
+    /// client keeps connections open. The runtime that has opened one drops it when its replica ends.
     pub fn new(limit: Duration) -> Self {
         ReplicaClient {
             pool: Some(Pool::default()),

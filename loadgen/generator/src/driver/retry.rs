@@ -3,7 +3,6 @@
 use std::fmt;
 use std::time::Duration;
 
-use futures_util::FutureExt as _;
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::testbed::timer::Timer;
@@ -187,12 +186,13 @@ impl Retry {
     }
 
     /// Runs `attempt` until its deadline at most.
-    pub(super) fn with_timeout<T>(
+    pub(super) async fn with_timeout<T>(
         &self,
         attempt: impl Future<Output = Result<T, Trouble>>,
-    ) -> impl Future<Output = Result<T, Trouble>> {
+    ) -> Result<T, Trouble> {
         timeout_at(self.attempt_deadline, attempt)
-            .map(|result| result.unwrap_or(Err(Trouble::Timeout)))
+            .await
+            .unwrap_or(Err(Trouble::Timeout))
     }
 
     /// Pauses after a failed attempt.

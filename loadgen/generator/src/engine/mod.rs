@@ -166,8 +166,8 @@ struct Thread {
 }
 
 /// Waits for the set-up's connections to close, because the load may need their file descriptors.
-/// A WebSocket or a connection of reqwest has a task, which may run on another thread. So this
-/// yields until the number of live tasks stops falling.
+/// Their tasks may run on another thread, so this yields until the number of live tasks stops
+/// falling.
 async fn wait_for_closing_connections() {
     let metrics = tokio::runtime::Handle::current().metrics();
     let mut alive_tasks = usize::MAX;

@@ -7,12 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::TryFutureExt as _;
 use http_body_util::Full;
 use hyper::Method;
 use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use telegraft_cluster::chat::SessionKey;
-use telegraft_cluster::client::Server;
 use telegraft_cluster::http::api::{IDEMPOTENCY_HEADER, LEADER_HEADER, Problem};
 use telegraft_formats::workload::Transport;
 use telegraft_formats::workload::text::excerpt;
@@ -25,7 +23,6 @@ use crate::driver::retry::{Retry, network_delay};
 use crate::driver::{Failed, Limits, Tries, Trouble};
 
 const IDEMPOTENCY: HeaderName = HeaderName::from_static(IDEMPOTENCY_HEADER);
-const LEADER: HeaderName = HeaderName::from_static(LEADER_HEADER);
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 /// With round robin, this many clients connect to every replica before the load. Each further
 /// client adds one connection, and uses those of other clients for the remaining replicas.
@@ -120,22 +117,6 @@ impl<'a> Request<'a> {
     ) -> Self {
         let action = Action::Other(method, path);
         Request { action, body, key }
-    }
-
-    fn to_http(&self, server: &Server) -> hyper::Request<Full<Bytes>> {
-        let (method, mut request) = match self.action {
-            Action::Send(room_id) => (&Method::POST, server.request(&send_path(room_id))),
-            Action::Other(method, path) => (method, server.request(path)),
-        };
-        *request.method_mut() = method.clone();
-        if let Some(body) = &self.body {
-            request.headers_mut().insert(CONTENT_TYPE, JSON);
-            *request.body_mut() = Full::new(body.clone());
-        }
-        if let Some(key) = self.key {
-            request.headers_mut().insert(IDEMPOTENCY, key_header(key));
-        }
-        request
     }
 }
 
@@ -333,7 +314,7 @@ impl Caller {
                     .map(|response| self.reply_from_frame(replica, response)),
                 Err(error) => Err(error),
             },
-            // Boxed, so that it does not enlarge the future of a request on a socket.
+            // `with_timeout` would hold and copy an unboxed future twice.
             None if self.delay.is_zero() => {
                 let sending = Box::pin(self.send_over_http(request, replica));
                 retry.with_timeout(sending).await
@@ -397,18 +378,34 @@ impl Caller {
         }
     }
 
-    /// Not an `async fn`, because one more nested future would copy the request and the response again.
-    fn send_over_http(
+    async fn send_over_http(
         &self,
         request: &Request<'_>,
         replica: ReplicaIndex,
-    ) -> impl Future<Output = Result<Reply, Trouble>> {
-        let server = self.routes.server(replica);
-        let exchange = self.connections.exchange(server, request.to_http(server));
-        exchange.map_ok(move |(head, body)| {
-            let leader = head.headers.get(LEADER).map(HeaderValue::as_bytes);
-            self.reply(replica, head.status.as_u16(), leader, body)
-        })
+    ) -> Result<Reply, Trouble> {
+        let (method, mut http_request) = match request.action {
+            Action::Send(room_id) => (
+                &Method::POST,
+                self.routes.request(replica, &send_path(room_id)),
+            ),
+            Action::Other(method, path) => (method, self.routes.request(replica, path)),
+        };
+        *http_request.method_mut() = method.clone();
+        if let Some(body) = &request.body {
+            http_request.headers_mut().insert(CONTENT_TYPE, JSON);
+            *http_request.body_mut() = Full::new(body.clone());
+        }
+        if let Some(key) = request.key {
+            http_request
+                .headers_mut()
+                .insert(IDEMPOTENCY, key_header(key));
+        }
+        let (head, body) = self
+            .connections
+            .exchange(self.routes.server(replica), http_request)
+            .await?;
+        let leader = head.headers.get(LEADER_HEADER).map(HeaderValue::as_bytes);
+        Ok(self.reply(replica, head.status.as_u16(), leader, body))
     }
 }
 

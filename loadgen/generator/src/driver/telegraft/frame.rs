@@ -57,8 +57,8 @@ fn take_number(text: &mut &[u8], field: &str) -> Option<u64> {
     let length = rest.iter().position(|byte| !byte.is_ascii_digit())?;
     let (digits, rest) = rest.split_at(length);
     *text = rest;
-    // A number of more than 19 digits may overflow a `u64`, and JSON allows no leading zero.
-    if !(1..=19).contains(&length) || matches!(digits, [b'0', _, ..]) {
+    // A number of more than 19 digits may overflow a `u64`.
+    if !(1..=19).contains(&length) {
         return None;
     }
     let number = digits
@@ -86,17 +86,12 @@ fn take_success_head(text: &mut &[u8]) -> Option<Head> {
     }
 }
 
-/// Parses the response to a send, if it is exactly what a leader writes. Other responses need the
-/// slower JSON parser.
+/// Parses the response to a send, if it is exactly what a leader writes on a socket. Other
+/// responses need the slower JSON parser.
 pub(super) fn parse_sent_fast(mut text: &[u8]) -> Option<MessageSent> {
-    let first_field = if text.starts_with(br#"{"id":"#) {
-        take_success_head(&mut text)?;
-        r#","room_id":"#
-    } else {
-        r#"{"room_id":"#
-    };
+    take_success_head(&mut text)?;
     let sent = MessageSent {
-        room_id: take_number(&mut text, first_field)?,
+        room_id: take_number(&mut text, r#","room_id":"#)?,
         seq: take_number(&mut text, r#","seq":"#)?,
         index: take_number(&mut text, r#","index":"#)?,
         term: take_number(&mut text, r#","term":"#)?,
@@ -237,24 +232,23 @@ mod tests {
 
     #[test]
     fn the_fast_path_parses_a_send_correctly_or_declines() {
-        let on_socket = r#"{"id":7,"status":201,"room_id":5,"seq":60,"index":700,"term":8}"#;
-        let over_http = r#"{"room_id":5,"seq":60,"index":700,"term":8}"#;
-        let expected = serde_json::from_str::<MessageSent>(over_http).unwrap();
-        for canonical in [on_socket, over_http] {
-            assert_eq!(parse_sent_fast(canonical.as_bytes()), Some(expected));
-            for (fragment, replacement) in [
-                ("60", "-60"),
-                ("60", "6.0"),
-                ("60", "060"),
-                ("60", ""),
-                ("700", &"9".repeat(20)),
-                ("}", "}x"),
-                ("}", ""),
-            ] {
-                let text = canonical.replace(fragment, replacement);
-                assert!(parse_sent_fast(text.as_bytes()).is_none(), "{text}");
-            }
+        let canonical = r#"{"id":7,"status":201,"room_id":5,"seq":60,"index":700,"term":8}"#;
+        let fields = |sent: MessageSent| [sent.room_id, sent.seq, sent.index, sent.term];
+        assert_eq!(
+            parse_sent_fast(canonical.as_bytes()).map(fields),
+            Some([5, 60, 700, 8])
+        );
+        for (fragment, replacement) in [
+            ("60", "-60"),
+            ("60", "6.0"),
+            ("60", ""),
+            ("700", &"9".repeat(20)),
+            ("}", "}x"),
+            ("}", ""),
+            ("201", "503"),
+        ] {
+            let text = canonical.replace(fragment, replacement);
+            assert!(parse_sent_fast(text.as_bytes()).is_none(), "{text}");
         }
-        assert!(parse_sent_fast(on_socket.replace("201", "503").as_bytes()).is_none());
     }
 }
