@@ -4,7 +4,7 @@ use std::fs;
 
 use telegraft_analysis::report::query::PlotLayout;
 use telegraft_formats::results::RunRow;
-use telegraft_test_support::set_cells;
+use telegraft_test_support::{ensure_column, set_cells};
 use tempfile::TempDir;
 
 use crate::fixtures::sweep;
@@ -166,4 +166,35 @@ fn the_maximum_shows_a_single_slow_operation() {
         [2.0, 2.0, 2.0, 2.0, 1015.0, 2.0, 2.0, 2.0, 2.0, 2.0]
     );
     assert_eq!(points[4]["panel"], "max latency (ms)");
+}
+
+#[test]
+fn a_plot_without_room_for_its_faults_keeps_the_election_timeout() {
+    let events = [
+        "1.01,kill,2,follower",
+        "3.01,start,2,",
+        "3.35,ready,2,",
+        "4.01,pause,1,leader",
+        "5.01,leader,3,term 2",
+        "6.01,resume,1,",
+    ];
+    let dir = run_with(&events.map(String::from));
+    let suite = dir.path().join("suite.toml");
+    let faults = r#"faults = [
+        { at = "1s", action = "kill", to = "follower", for = "2s" },
+        { at = "4s", action = "pause", to = "leader", for = "2s" },
+    ]"#;
+    fs::write(&suite, fs::read_to_string(&suite).unwrap() + faults).unwrap();
+    let runs = dir.path().join("runs.csv");
+    for (column, value) in [
+        ("failover_ms", "1015"),
+        ("election_min_ms", "600"),
+        ("election_max_ms", "1200"),
+    ] {
+        ensure_column(&runs, column);
+        set_cells(&runs, column, value, |line, _| line > 1);
+    }
+    let drawn = texts(&query(dir.path()), &over_time(Some("8.5x6cm"))).join(" ");
+    assert!(!drawn.contains("follower at 1s"), "{drawn}");
+    assert!(drawn.contains("election timeout 600–1,200 ms"), "{drawn}");
 }

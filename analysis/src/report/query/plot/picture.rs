@@ -22,8 +22,8 @@ pub(super) struct Picture<'a> {
     /// fewer of its phrases. If none has room, the subtitle of `custom` stays, which has only the
     /// selection and the essentials.
     described_subtitles: Vec<String>,
-    /// The operation and the filters: the last subtitle that a small plot keeps.
-    selection: String,
+    /// The last subtitles that a small plot tries: the selection with the essentials, and alone.
+    short_subtitles: [String; 2],
     /// The offered load, for a plot without the description. It follows the other notes.
     offered_load: Option<String>,
     /// The notes on values that have a line of their own. They come last.
@@ -121,6 +121,7 @@ impl<'a> Picture<'a> {
         let offered_load = set_up.description.offered_load(set_up.has_throughput);
         let selection = selection.scope_in_words(annotations.operation);
         let described = set_up.description.essentials();
+        let with_essentials = join_non_empty([selection.clone(), essentials.clone()], "; ");
         let scope = join_non_empty([selection.clone(), described, essentials], "; ");
         let custom = Custom {
             title: layout.title.clone().unwrap_or_default(),
@@ -148,7 +149,7 @@ impl<'a> Picture<'a> {
             custom,
             messages,
             described_subtitles,
-            selection,
+            short_subtitles: [with_essentials, selection],
             offered_load: (!offered_load.is_empty()).then_some(offered_load),
             footnotes,
             legend_title: annotations
@@ -278,11 +279,13 @@ impl<'a> Picture<'a> {
         }
         // The notes come first, and the selection gets the room that they leave.
         if self.custom.subtitle.is_empty() && self.layout.subtitle.is_none() {
-            self.custom.subtitle.clone_from(&self.selection);
-            let with_selection = draw(&self.custom);
-            if self.excess_percent(&with_selection).is_none() && !self.custom.cuts_subtitle() {
-                plot = with_selection;
-            } else {
+            for subtitle in &self.short_subtitles {
+                self.custom.subtitle.clone_from(subtitle);
+                let with_subtitle = draw(&self.custom);
+                if self.excess_percent(&with_subtitle).is_none() && !self.custom.cuts_subtitle() {
+                    plot = with_subtitle;
+                    break;
+                }
                 self.custom.subtitle.clear();
             }
         }
