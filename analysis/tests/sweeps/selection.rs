@@ -475,3 +475,71 @@ fn a_point_from_another_directory_or_build_is_drawn_but_gets_no_ratio() {
         assert!(plot.contains("from another"), "{plot}");
     }
 }
+
+#[test]
+fn a_point_that_another_build_adds_to_one_curve_removes_no_other_curve() {
+    let dir = tempfile::tempdir().unwrap();
+    let lease = |clients, sends| {
+        variant(move |row| {
+            set_load(row, clients, sends);
+            row.consistency = "lease".into();
+        })
+    };
+    let mut variants = vec![load(1, 100), load(2, 200), load(4, 400)];
+    variants.extend([lease(1, 150), lease(2, 300)]);
+    let paths = [
+        results(dir.path(), "monday", SUITE, variants),
+        results(dir.path(), "tuesday", SUITE, vec![load(7, 900)]),
+    ];
+    change_kernel(&paths[1]);
+    let out = dir.path().join("out");
+    report::write_all(&paths, &out).unwrap();
+    for name in ["throughput-clients", "latency-clients"] {
+        let plot = fs::read_to_string(out.join(format!("plots/{name}.svg"))).unwrap();
+        assert!(plot.contains(">7<") && plot.contains("lease"), "{plot}");
+    }
+}
+
+#[test]
+fn an_outage_does_not_replace_the_finding_on_systems() {
+    let dir = tempfile::tempdir().unwrap();
+    let peers = dir.path().join("peers");
+    crate::fixtures::systems(&peers, &crate::fixtures::SYSTEMS);
+    let loads = results(dir.path(), "loads", SUITE, vec![load(1, 100), load(8, 700)]);
+    let text = first_screen(&[loads, peers]);
+    let paragraph = finding(&text, "*peers*: ");
+    // The fixture's etcd takes three times as long as its Telegraft.
+    for part in ["the write outage is", "from telegraft to etcd", "(−66.7 %"] {
+        assert!(paragraph.contains(part), "{part}: {paragraph}");
+    }
+}
+
+#[test]
+fn an_abstract_tells_two_findings_on_the_same_values_apart() {
+    let dir = tempfile::tempdir().unwrap();
+    let sizes = |workload: &'static str, clients: usize| {
+        let size = |replicas, sends| {
+            variant(move |row| {
+                set_load(row, clients, sends);
+                row.replicas = replicas;
+                row.workload = workload.to_owned();
+            })
+        };
+        let suite = SUITE.replace("write-heavy", workload);
+        let variants = vec![size(1, 4_000), size(5, 20 * clients as u64)];
+        results(dir.path(), workload, &suite, variants)
+    };
+    let paths = [sizes("quiet", 8), sizes("busy", 64)];
+    let start = "Going from 1 replica to 5 replicas";
+    let text = abstract_text(&paths);
+    let sentences: Vec<&str> = text.split(start).skip(1).collect();
+    assert_eq!(sentences.len(), 2, "{text}");
+    for ((sentence, path), load) in sentences.iter().zip(&paths).zip(["8", "64"]) {
+        let (set_up, _) = sentence.split_once(" lowers ").expect(sentence);
+        assert!(set_up.contains(&format!("{load} clients")), "{text}");
+        let ends = [0, 1].map(|nth| throughput(path, nth));
+        assert_values(sentence, "lowers throughput from", &ends);
+    }
+    let alone = abstract_text(&paths[..1]);
+    assert!(alone.contains(&format!("{start} lowers")), "{alone}");
+}

@@ -58,8 +58,8 @@ pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> St
 }
 
 fn headlines(experiments: &[Experiment<'_>]) -> Vec<String> {
-    let first = experiments.iter().take(MAX_EXPERIMENTS);
-    let mut sentences: Vec<String> = first.map(Experiment::headline).collect();
+    let quoted = &experiments[..experiments.len().min(MAX_EXPERIMENTS)];
+    let mut sentences: Vec<String> = quoted.iter().map(|one| one.headline(quoted)).collect();
     if experiments.len() > MAX_EXPERIMENTS {
         let others = pluralize(experiments.len() - MAX_EXPERIMENTS, "more experiment");
         sentences.push(format!(

@@ -41,7 +41,8 @@ fn with_added_points<'c, 'a>(
 
 /// Plots throughput and response time by a setting.
 pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
-    let mut curves = with_added_points(context, varied.setting, context.curves(varied));
+    let own_curves = context.curves(varied);
+    let mut curves = with_added_points(context, varied.setting, own_curves.clone());
     let has_line = curves.iter().any(|curve| measured_points(curve) > 1);
     curves.retain(|curve| has_line && measured_points(curve) > 0);
     // Faults would hide the effect of the number of replicas, and the normal response times of
@@ -79,8 +80,11 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
         Setting::Clients
     };
     // A short curve is a by-product of another setting's sweep, whose plot already shows its
-    // points.
-    let longest = curves.iter().map(Vec::len).max().unwrap_or(0);
+    // points. The points that another directory adds to one curve do not make the others short.
+    let drawn = own_curves
+        .iter()
+        .filter(|own| curves.iter().any(|curve| curve.starts_with(own)));
+    let longest = drawn.map(Vec::len).max().unwrap_or(0);
     curves.retain(|curve| curve.len() * 2 > longest);
     let mut figures: Vec<Figure> = cost.into_iter().collect();
     for metric in [Metric::ElectionTime, Metric::DeliveryLatency] {

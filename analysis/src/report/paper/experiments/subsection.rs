@@ -73,21 +73,26 @@ impl<'r> Experiment<'r> {
         &self.report.context
     }
 
-    /// Returns the main finding with its caveats, for the abstract.
-    pub(in crate::report::paper) fn headline(&self) -> String {
-        self.worded(Form::Short, &self.findings[..self.findings.len().min(1)])
+    /// Returns the main finding with its caveats, for an abstract that quotes `all` experiments.
+    pub(in crate::report::paper) fn headline(&self, all: &[Experiment<'_>]) -> String {
+        let others: Vec<&Finding> = all
+            .iter()
+            .filter(|other| other.name.id != self.name.id)
+            .filter(|other| other.other_system == self.other_system)
+            .filter_map(|other| other.findings.first())
+            .collect();
+        self.worded(self.findings.first().map(|main| main.short_beside(&others)))
     }
 
     /// Returns all findings with their caveats.
     pub(in crate::report::paper) fn findings_in(&self, form: Form) -> String {
-        self.worded(form, &self.findings)
+        let has_findings = !self.findings.is_empty();
+        self.worded(has_findings.then(|| finding::paragraph_in(form, &self.findings)))
     }
 
-    fn worded(&self, form: Form, findings: &[Finding]) -> String {
-        let text = match findings {
-            [] => format!("The experiment on {} has no valid run.", self.topic()),
-            findings => finding::paragraph_in(form, findings),
-        };
+    fn worded(&self, findings: Option<String>) -> String {
+        let text = findings
+            .unwrap_or_else(|| format!("The experiment on {} has no valid run.", self.topic()));
         // ⚠ Another system's result must not read as that of the main system.
         match self.other_system {
             Some(system) => format!("For {system}: {text}"),

@@ -48,11 +48,18 @@ pub(crate) struct Finding {
     /// The anchor of the report's section that has the details.
     pub(super) anchor: &'static str,
     pub(super) content: Content,
-    /// The part of the set-up without which the sentence would mislead. Only the short forms have
-    /// it, because the full one stands beside the whole set-up. May be empty.
-    pub(super) qualifiers: String,
+    pub(super) qualifiers: Qualifiers,
     /// What readers must know before they quote the result, as sentences.
     pub(super) caveats: Vec<String>,
+}
+
+/// What the short forms say of the set-up. The full form stands beside the whole set-up.
+#[derive(Default)]
+pub(super) struct Qualifiers {
+    /// The part without which the sentence would mislead. May be empty.
+    needed: String,
+    /// All that the sentence does not name. It tells the finding from a similar one.
+    whole: String,
 }
 
 pub(super) enum Content {
@@ -132,6 +139,9 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Finding> {
     if context.is_sweep() || all.is_empty() {
         let swept = context.swept();
         all.extend(swept.filter_map(|varied| step::end_to_end(context, varied.setting)));
+    } else {
+        // A suite with a main configuration varies settings on the side, but not the system.
+        all.extend(step::systems_without_faults(context));
     }
     if all.is_empty() {
         all.extend(readings::load(context));
@@ -236,13 +246,16 @@ pub(super) fn qualifiers(
     quoted: &[&Group<'_>],
     named: &[Setting],
     metrics: &[Metric],
-) -> String {
+) -> Qualifiers {
     let mut shown: Vec<Key> = named.iter().copied().map(Key::Of).collect();
     for group in quoted {
         shown.extend(context.distinctions.keys(group));
     }
     let description = Description::new(context, quoted, &Scope::of_keys(shown.clone()));
-    description.qualifiers(&shown, metrics.contains(&Metric::AchievedPerS))
+    Qualifiers {
+        needed: description.qualifiers(&shown, metrics.contains(&Metric::AchievedPerS)),
+        whole: description.short_besides(&shown),
+    }
 }
 
 /// Gives the reasons why the tables mark the values of the `quoted` configurations.
@@ -267,7 +280,7 @@ impl Finding {
                 full: sentence.clone(),
                 short: sentence,
             },
-            qualifiers: String::new(),
+            qualifiers: Qualifiers::default(),
             caveats: Vec::new(),
         }
     }

@@ -15,7 +15,9 @@ pub(crate) fn paragraph(findings: &[Finding]) -> String {
 /// Like [`paragraph`], in any form. Each form has all caveats.
 pub(crate) fn paragraph_in(form: Form, findings: &[Finding]) -> String {
     let caveats = findings.iter().flat_map(|finding| finding.caveats.clone());
-    let sentences = findings.iter().map(|finding| finding.sentence(form));
+    let sentences = findings
+        .iter()
+        .map(|finding| finding.sentence(form, &finding.qualifiers.needed));
     join_non_empty(sentences.chain(distinct(caveats)), " ")
 }
 
@@ -36,8 +38,29 @@ impl Finding {
         paragraph(std::slice::from_ref(self))
     }
 
-    fn sentence(&self, form: Form) -> String {
-        let qualifiers = text_if(form != Form::Full, &self.qualifiers);
+    /// Returns the short form with its caveats, for a text that also has the `others`. It has its
+    /// set-up if nothing else tells it from one of them.
+    pub(crate) fn short_beside(&self, others: &[&Finding]) -> String {
+        let qualifiers = if others.iter().any(|other| self.resembles(other)) {
+            &self.qualifiers.whole
+        } else {
+            &self.qualifiers.needed
+        };
+        let sentence = self.sentence(Form::Short, qualifiers);
+        let caveats = distinct(self.caveats.clone());
+        join_non_empty([sentence].into_iter().chain(caveats), " ")
+    }
+
+    /// Whether the short forms of two findings seem to be about the same configurations.
+    fn resembles(&self, other: &Finding) -> bool {
+        let names = self.content.names();
+        names.is_some()
+            && names == other.content.names()
+            && self.qualifiers.needed == other.qualifiers.needed
+    }
+
+    fn sentence(&self, form: Form, qualifiers: &str) -> String {
+        let qualifiers = text_if(form != Form::Full, qualifiers);
         match &self.content {
             Content::Step(step) => step.sentence(form, &qualifiers),
             Content::Readings { faults, by_metric } => {
@@ -54,6 +77,20 @@ impl Finding {
             }
             Content::Answer { full, .. } if form == Form::Full => full.clone(),
             Content::Answer { short, .. } => with_conditions(short, &qualifiers),
+        }
+    }
+}
+
+impl Content {
+    /// Returns the words that identify the configurations. An answer names its own.
+    fn names(&self) -> Option<Vec<&String>> {
+        match self {
+            Content::Step(step) => Some(step.sides.iter().chain([&step.conditions]).collect()),
+            Content::Readings { faults, by_metric } => {
+                let labels = by_metric[0].iter().map(|reading| &reading.label);
+                Some(faults.iter().chain(labels).collect())
+            }
+            Content::Answer { .. } => None,
         }
     }
 }

@@ -56,6 +56,15 @@ impl Item {
         self.is_essential() || (self.prominence == Prominence::Notable && is_condition)
     }
 
+    /// Whether a sentence that names these keys already says what the item says.
+    fn is_among(&self, named: &[Key]) -> bool {
+        match self.property {
+            // The flushes may show that a configuration lacks the fsync that its name has.
+            Property::Key(key) => named.contains(&key) && key != Key::Of(Setting::Durability),
+            _ => false,
+        }
+    }
+
     fn is_offered_load(&self, has_throughput: bool) -> bool {
         self.property == Property::Replay
             || (has_throughput && self.property == Property::of(Setting::Rate))
@@ -76,14 +85,14 @@ impl Description {
 
     /// Returns what a sentence without a set-up must still say, if it names these keys itself.
     pub(crate) fn qualifiers(&self, named: &[Key], has_throughput: bool) -> String {
-        let is_named = |item: &Item| match item.property {
-            // The flushes may show that a configuration lacks the fsync that its name has.
-            Property::Key(key) => named.contains(&key) && key != Key::Of(Setting::Durability),
-            _ => false,
-        };
         self.list(|item| {
-            (item.is_qualifier() || item.is_offered_load(has_throughput)) && !is_named(item)
+            (item.is_qualifier() || item.is_offered_load(has_throughput)) && !item.is_among(named)
         })
+    }
+
+    /// Like [`Self::short`], for a sentence that names these keys itself.
+    pub(crate) fn short_besides(&self, named: &[Key]) -> String {
+        self.list(|item| item.prominence == Prominence::Notable && !item.is_among(named))
     }
 
     /// Returns [`Self::short`], and then lists with fewer and fewer phrases. The longest phrases go

@@ -44,8 +44,21 @@ pub(super) fn largest(context: &Context<'_>, setting: Setting) -> Option<Finding
 /// and the others follow without a ratio.
 pub(crate) fn end_to_end(context: &Context<'_>, setting: Setting) -> Option<Finding> {
     let effects = Effects::new(context, setting);
-    let candidates = effects.candidates();
-    let Some(largest) = largest_of(&candidates) else {
+    end_to_end_among(&effects, &effects.candidates())
+}
+
+/// Compares the systems without faults, which have their own finding.
+pub(crate) fn systems_without_faults(context: &Context<'_>) -> Option<Finding> {
+    let effects = Effects::new(context, Setting::System);
+    let mut candidates = effects.candidates();
+    candidates.retain(|effect| !effect.baseline.has_faults());
+    end_to_end_among(&effects, &candidates)
+}
+
+fn end_to_end_among<'c>(effects: &Effects<'c>, candidates: &[&Effect<'c>]) -> Option<Finding> {
+    let context = effects.context;
+    let setting = effects.setting;
+    let Some(largest) = largest_of(candidates) else {
         return saturation_alone(context, setting);
     };
     let curves = context.curves_of(setting);
