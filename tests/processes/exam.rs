@@ -138,7 +138,7 @@ async fn a_suite_ends_with_its_stress_run_and_becomes_a_paper() {
     let paper = dir.path().join("paper");
     let write = async || run(&["report", &out, "--paper", &paper.to_string_lossy()]).await;
     write().await.exits_with(0).says(&[
-        "come from the directory results (",
+        &format!("Experiment results: {out}"),
         "do not cover:",
         "replicas",
     ]);
