@@ -14,9 +14,6 @@ const MIN_PANEL_HEIGHT: f64 = 60.0;
 /// labels on the vertical axis.
 const MIN_FLAT_PANEL_HEIGHT: f64 = 40.0;
 
-/// The smallest share of a given height that a subtitle of several lines must leave to the panels.
-const MIN_DATA_SHARE: f64 = 0.25;
-
 /// The largest share of a given height that the notes may take, so that the data keep most of it.
 const MAX_NOTES_SHARE: f64 = 0.25;
 
@@ -135,8 +132,6 @@ impl Custom {
     pub(super) fn panel_height(&self, reserved: f64, rows: usize) -> Option<f64> {
         let min_height = if self.allows_flat_panels {
             MIN_FLAT_PANEL_HEIGHT
-        } else if self.subtitle_lines().len() > 1 {
-            MIN_PANEL_HEIGHT.max(MIN_DATA_SHARE * self.height? / float(rows))
         } else {
             MIN_PANEL_HEIGHT
         };

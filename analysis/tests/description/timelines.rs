@@ -8,7 +8,7 @@ use telegraft_test_support::{ensure_column, set_cells};
 use tempfile::TempDir;
 
 use crate::fixtures::sweep;
-use crate::query::{points, query, svg, texts};
+use crate::query::{points, query, texts};
 
 /// Writes a run of 10 s with these rows of `events.csv`, each from its time on. The slowest send of
 /// second 4 takes 1,015 ms, and that of any other 2 ms.
@@ -105,33 +105,6 @@ fn a_flat_plot_keeps_its_mark_and_labels_a_planned_fault_before_the_reactions() 
 }
 
 #[test]
-fn a_long_subtitle_above_labels_of_events_leaves_the_data_a_quarter_of_the_height() {
-    let events: Vec<String> = (1..=3).map(|id| format!("5.0,pause,{id},")).collect();
-    let dir = run_with(&events);
-    for height_mm in 56..=66 {
-        let size = format!("6x{}cm", f64::from(height_mm) / 10.0);
-        let svg = svg(&query(dir.path()), &over_time(Some(&size)));
-        let document = roxmltree::Document::parse(&svg).unwrap();
-        let view_box = document.root_element().attribute("viewBox").unwrap();
-        let height: f64 = view_box.rsplit(' ').next().unwrap().parse().unwrap();
-        let ticks: Vec<f64> = document
-            .descendants()
-            .filter(|node| node.attribute("text-anchor") == Some("end"))
-            .filter(|node| {
-                node.attribute("class")
-                    .is_some_and(|class| class.contains("f-axis"))
-            })
-            .map(|node| node.attribute("y").unwrap().parse().unwrap())
-            .collect();
-        let data_height = ticks[0] - ticks[ticks.len() - 1];
-        assert!(
-            data_height > 0.249 * height,
-            "{size}: {data_height} of {height}"
-        );
-    }
-}
-
-#[test]
 fn a_replacement_names_the_new_replica_as_the_new_one() {
     let events = [
         "2,add,4,",
@@ -169,7 +142,7 @@ fn the_maximum_shows_a_single_slow_operation() {
 }
 
 #[test]
-fn a_plot_without_room_for_its_faults_keeps_the_election_timeout() {
+fn a_small_timeline_keeps_the_election_timeout_longer_than_its_faults() {
     let events = [
         "1.01,kill,2,follower",
         "3.01,start,2,",
@@ -194,7 +167,9 @@ fn a_plot_without_room_for_its_faults_keeps_the_election_timeout() {
         ensure_column(&runs, column);
         set_cells(&runs, column, value, |line, _| line > 1);
     }
-    let drawn = texts(&query(dir.path()), &over_time(Some("8.5x6cm"))).join(" ");
-    assert!(!drawn.contains("follower at 1s"), "{drawn}");
-    assert!(drawn.contains("election timeout 600–1,200 ms"), "{drawn}");
+    for (size, has_faults) in [("8.5x6cm", true), ("8.5x5.4cm", false)] {
+        let drawn = texts(&query(dir.path()), &over_time(Some(size))).join(" ");
+        assert_eq!(drawn.contains("follower at 1s"), has_faults, "{drawn}");
+        assert!(drawn.contains("election timeout 600–1,200 ms"), "{drawn}");
+    }
 }
