@@ -447,6 +447,52 @@ fn an_experiment_keeps_the_name_of_the_authors_file_and_inputs_all_discussions()
 }
 
 #[test]
+fn the_command_says_what_the_authors_copy_keeps_out_of_the_paper() {
+    let project = Project::new();
+    sizes(project.root(), "monday");
+    results(project.root(), "tuesday", &[|row| set_size(row, 5)]);
+    let copy = project.generate("monday").0["experiment-monday.tex"].clone();
+    project.write("discussion-monday.tex", "");
+    project.write("discussion-tuesday.tex", "");
+    let notes_with = |copy: &str| {
+        project.write("experiment-monday.tex", copy);
+        project.generate("monday tuesday").1.left_out.join("\n")
+    };
+    let notes = notes_with(&copy);
+    assert!(notes.contains("lacks discussion-tuesday.tex"), "{notes}");
+    assert!(!notes.contains("discussion-monday.tex") && !notes.contains("0.1.7"));
+    let notes = notes_with(&(copy + "\\input{discussion-tuesday.tex}\n"));
+    assert!(!notes.contains("discussion-"), "{notes}");
+    let notes = notes_with("\\ifcsname experiment-monday\\endcsname\\expandafter\\endinput\\fi\n");
+    assert!(notes.contains("keeps its old numbers"), "{notes}");
+}
+
+#[test]
+fn a_subsection_that_the_author_inputs_becomes_a_box_when_its_experiment_is_gone() {
+    let project = Project::new();
+    sizes(project.root(), "monday");
+    delays(project.root(), "tuesday");
+    project.generate("monday tuesday");
+    let own = "generated/experiment-mine.tex";
+    project.write(own, "My text");
+    let inputs = ["monday", "tuesday", "mine", "../../outside"];
+    let inputs = inputs.map(|id| format!("\\input{{generated/experiment-{id}}}\n"));
+    project.write("main.tex", &inputs.concat());
+    let (files, paper) = project.generate("monday");
+    let is_box = |text: &String| text.contains("\\ExperimentMissing{generated/");
+    let boxes = files.iter().filter(|(_, text)| is_box(text));
+    let boxes: Vec<&String> = boxes.map(|(file, _)| file).collect();
+    assert_eq!(boxes, ["experiment-tuesday.tex"]);
+    assert_eq!(files["experiment-mine.tex"], "My text");
+    let mut notes = paper.left_out;
+    notes.retain(|note| note.contains("has a box"));
+    assert!(
+        matches!(&notes[..], [note] if note.contains("tuesday=DIR")),
+        "{notes:?}"
+    );
+}
+
+#[test]
 fn a_file_that_two_experiments_could_claim_goes_to_neither() {
     let project = Project::new();
     sizes(project.root(), "a/run");

@@ -76,9 +76,13 @@ fn change_kernel(path: &Path) {
 
 /// Returns the abstract of the paper on one line, with plain spaces.
 fn abstract_text(paths: &[PathBuf]) -> String {
+    paper_text(paths, "abstract")
+}
+
+fn paper_text(paths: &[PathBuf], part: &str) -> String {
     let out = tempfile::tempdir().unwrap();
     report::write_paper(paths, out.path()).unwrap();
-    let text = fs::read_to_string(out.path().join("generated/abstract.tex")).unwrap();
+    let text = fs::read_to_string(out.path().join(format!("generated/{part}.tex"))).unwrap();
     let text = text.replace('~', " ").replace("\\allowbreak{}", "");
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
@@ -509,13 +513,13 @@ fn an_outage_does_not_replace_the_finding_on_systems() {
     let text = first_screen(&[loads, peers]);
     let paragraph = finding(&text, "*peers*: ");
     // The fixture's etcd takes three times as long as its Telegraft.
-    for part in ["the write outage is", "from telegraft to etcd", "(−66.7 %"] {
+    for part in ["the write outage is", "from telegraft to etcd", "(−67 %"] {
         assert!(paragraph.contains(part), "{part}: {paragraph}");
     }
 }
 
 #[test]
-fn an_abstract_tells_two_findings_on_the_same_values_apart() {
+fn the_abstract_and_the_conclusions_tell_two_findings_on_the_same_values_apart() {
     let dir = tempfile::tempdir().unwrap();
     let sizes = |workload: &'static str, clients: usize| {
         let size = |replicas, sends| {
@@ -531,15 +535,53 @@ fn an_abstract_tells_two_findings_on_the_same_values_apart() {
     };
     let paths = [sizes("quiet", 8), sizes("busy", 64)];
     let start = "Going from 1 replica to 5 replicas";
-    let text = abstract_text(&paths);
-    let sentences: Vec<&str> = text.split(start).skip(1).collect();
-    assert_eq!(sentences.len(), 2, "{text}");
-    for ((sentence, path), load) in sentences.iter().zip(&paths).zip(["8", "64"]) {
-        let (set_up, _) = sentence.split_once(" lowers ").expect(sentence);
-        assert!(set_up.contains(&format!("{load} clients")), "{text}");
-        let ends = [0, 1].map(|nth| throughput(path, nth));
-        assert_values(sentence, "lowers throughput from", &ends);
+    for part in ["abstract", "conclusions"] {
+        let text = paper_text(&paths, part);
+        let sentences: Vec<&str> = text.split(start).skip(1).collect();
+        assert_eq!(sentences.len(), 2, "{text}");
+        for ((sentence, path), load) in sentences.iter().zip(&paths).zip(["8", "64"]) {
+            let (set_up, _) = sentence.split_once(" lowers ").expect(sentence);
+            assert!(set_up.contains(&format!("{load} clients")), "{text}");
+            let ends = [0, 1].map(|nth| throughput(path, nth));
+            assert_values(sentence, "lowers throughput from", &ends);
+        }
+        let alone = paper_text(&paths[..1], part);
+        assert!(alone.contains(&format!("{start} lowers")), "{alone}");
     }
-    let alone = abstract_text(&paths[..1]);
-    assert!(alone.contains(&format!("{start} lowers")), "{alone}");
+}
+
+#[test]
+fn a_setting_that_only_one_system_has_is_named_with_that_system() {
+    let dir = tempfile::tempdir().unwrap();
+    let over = |transport: &'static str, sends| {
+        variant(move |row| {
+            set_load(row, 8, sends);
+            row.transport = Some(transport.into());
+        })
+    };
+    let etcd = variant(|row| {
+        set_load(row, 8, 100);
+        row.system = "etcd".into();
+        row.transport = None;
+    });
+    let variants = vec![over("http", 200), over("websocket", 800), etcd];
+    let text = markdown(&[results(dir.path(), "systems", SUITE, variants)]);
+    let expected = "to etcd (transport http for telegraft) lowers";
+    assert!(text.contains(expected), "{text}");
+}
+
+#[test]
+fn a_suite_compares_all_its_systems_in_the_main_configuration() {
+    let dir = tempfile::tempdir().unwrap();
+    let loads = results(dir.path(), "loads", SUITE, vec![load(1, 100), load(8, 700)]);
+    let text = first_screen(&[loads, crate::committed("peers")]);
+    let paragraph = finding(&text, "*peers*: ");
+    for part in [
+        " ms (failover, etcd; 95 % CI ",
+        "to etcd (send-only, 64 clients, ",
+        "transport http for telegraft",
+        "; with nats, the throughput is ",
+    ] {
+        assert!(paragraph.contains(part), "{part}: {paragraph}");
+    }
 }

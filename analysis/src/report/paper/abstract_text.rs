@@ -14,6 +14,7 @@ use crate::input::machine_and_build::{BUILD, HOST, MACHINE, OfEnvironment};
 use crate::input::system::Subject;
 use crate::lists::{distinct, listed, present};
 use crate::report::document::{Text, doubts};
+use crate::report::sections::finding::Form;
 use crate::report::sections::results::failover;
 use crate::report::sections::results::growth::durations::join_sentence;
 use crate::report::sections::results::latency::deliveries;
@@ -59,7 +60,10 @@ pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> St
 
 fn headlines(experiments: &[Experiment<'_>]) -> Vec<String> {
     let quoted = &experiments[..experiments.len().min(MAX_EXPERIMENTS)];
-    let mut sentences: Vec<String> = quoted.iter().map(|one| one.headline(quoted)).collect();
+    let mut sentences: Vec<String> = quoted
+        .iter()
+        .map(|one| one.findings_in(Form::Short, quoted))
+        .collect();
     if experiments.len() > MAX_EXPERIMENTS {
         let others = pluralize(experiments.len() - MAX_EXPERIMENTS, "more experiment");
         sentences.push(format!(

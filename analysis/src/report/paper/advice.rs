@@ -7,6 +7,7 @@ use super::author::{AuthorFiles, Manuscript, Role};
 use super::experiments::names::{Name, directory_name, macro_prefix};
 use super::experiments::subsection::Experiment;
 use super::experiments::{Outline, PartReport};
+use super::latex::GENERATED;
 use crate::input::arguments::Arguments;
 use crate::input::data::Data;
 use crate::lists::{distinct, listed, present, text_if};
@@ -206,6 +207,43 @@ pub(super) fn on_author_files(author: &AuthorFiles, names: &[Name]) -> Vec<Strin
         ));
     }
     notes
+}
+
+/// Says what the author's copies of subsections keep out of the paper.
+pub(super) fn on_copies(
+    author: &AuthorFiles,
+    manuscript: &Manuscript<'_>,
+    names: &[Name],
+) -> Vec<String> {
+    let mut notes = Vec::new();
+    for name in names {
+        let copy = Role::Subsection.file(&name.id);
+        if author.has_fixed_copy(&name.id) {
+            notes.push(format!(
+                "Your {copy} is from 0.1.7, so it keeps its old numbers and tables. Copy {GENERATED}/{copy} again, and repeat your edits."
+            ));
+        }
+        for file in &name.discussions {
+            if author.directory.join(file).exists() && !manuscript.has_input(file) {
+                notes.push(format!(
+                    "The paper lacks {file}, because your {copy} does not input it. Add \\input{{{file}}} to that."
+                ));
+            }
+        }
+    }
+    notes
+}
+
+/// Names the subsections that the author's text inputs, although their experiments are gone.
+pub(super) fn on_former_experiments(former: &[&str]) -> Vec<String> {
+    let note = |id: &&str| {
+        format!(
+            "Your text inputs {GENERATED}/{}, but no experiment is called {id}, so the paper has a box there. \
+             Remove that line, or name the experiment's directories with {id}=DIR,DIR.",
+            Role::Subsection.file(id)
+        )
+    };
+    former.iter().map(note).collect()
 }
 
 /// Says what to edit in a file whose experiment had the name `id`.

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::experiments::names::{Name, macro_prefix};
+use super::generated::is_foreign;
 use super::latex::GENERATED;
 use crate::report::output::own_files;
 
@@ -61,10 +62,20 @@ impl AuthorFiles {
 
     /// Whether a file has a label or a macro with the name of its experiment.
     pub(super) fn uses_own_name(&self, role: Role, experiment: &str) -> bool {
-        let bytes = fs::read(self.directory.join(role.file(experiment))).unwrap_or_default();
-        let text = String::from_utf8_lossy(&bytes);
+        let text = self.text(role, experiment);
         text.contains(&format!("-{experiment}}}"))
             || text.contains(&format!("\\{}", macro_prefix(experiment)))
+    }
+
+    /// Whether the author has copied a subsection of 0.1.7, which had its numbers in it.
+    pub(super) fn has_fixed_copy(&self, experiment: &str) -> bool {
+        let guard = format!("\\ifcsname experiment-{experiment}\\endcsname");
+        self.text(Role::Subsection, experiment).contains(&guard)
+    }
+
+    fn text(&self, role: Role, experiment: &str) -> String {
+        let bytes = fs::read(self.directory.join(role.file(experiment))).unwrap_or_default();
+        String::from_utf8_lossy(&bytes).into_owned()
     }
 
     pub(super) fn has_any(&self, experiment: &str) -> bool {
@@ -77,6 +88,8 @@ pub(super) struct Manuscript<'a> {
     directory: &'a Path,
     /// The arguments of `\input` and `\include`, without `.tex`.
     inputs: Vec<String>,
+    /// The arguments of `\ExperimentDiscussion`, which are read last.
+    discussions: Vec<String>,
     pub(super) labels: Vec<String>,
     /// Whether the labels of tables that Telegraft wrote are left out.
     skips_tables: bool,
@@ -84,15 +97,21 @@ pub(super) struct Manuscript<'a> {
 
 impl<'a> Manuscript<'a> {
     /// Reads `main.tex`, or else the `template` for it, and the author's files on these experiments.
-    pub(super) fn read(directory: &'a Path, template: &str, names: &[Name]) -> Self {
+    pub(super) fn read(author: &'a AuthorFiles, template: &str, names: &[Name]) -> Self {
+        let directory = &author.directory;
         let mut manuscript = Manuscript {
             directory,
             inputs: Vec::new(),
+            discussions: Vec::new(),
             labels: Vec::new(),
             skips_tables: false,
         };
         for name in names {
-            manuscript.add_file(&name.subsection());
+            if author.has(Role::Subsection, &name.id) {
+                manuscript.add_file(&name.subsection());
+            } else {
+                manuscript.discussions.extend_from_slice(&name.discussions);
+            }
         }
         // Outside a copied subsection, authors refer to a second table of one name as `tab:NAME-2`.
         manuscript.skips_tables = true;
@@ -101,8 +120,8 @@ impl<'a> Manuscript<'a> {
         } else {
             manuscript.add_text(template);
         }
-        for discussion in names.iter().flat_map(|name| &name.discussions) {
-            manuscript.add_file(discussion);
+        for discussion in std::mem::take(&mut manuscript.discussions) {
+            manuscript.add_file(&discussion);
         }
         manuscript
     }
@@ -114,7 +133,7 @@ impl<'a> Manuscript<'a> {
             .trim_start_matches("./")
             .trim_end_matches(".tex");
         // A file may input itself.
-        if self.inputs.iter().any(|known| known == name) {
+        if self.has_input(name) {
             return;
         }
         self.inputs.push(name.to_owned());
@@ -131,10 +150,32 @@ impl<'a> Manuscript<'a> {
         for line in text.lines().map(without_comment) {
             self.labels
                 .extend(arguments(line, "\\label{").map(str::to_owned));
+            self.discussions
+                .extend(arguments(line, "\\ExperimentDiscussion{").map(str::to_owned));
             for name in arguments(line, "\\input{").chain(arguments(line, "\\include{")) {
                 self.add_file(name);
             }
         }
+    }
+
+    pub(super) fn has_input(&self, file: &str) -> bool {
+        let name = file.trim_end_matches(".tex");
+        self.inputs.iter().any(|known| known == name)
+    }
+
+    /// Returns the experiments whose generated subsection the text inputs, but that have none of
+    /// these names.
+    pub(super) fn former_experiments(&self, names: &[Name]) -> Vec<&str> {
+        let beginning = format!("{GENERATED}/{}", Role::Subsection.prefix());
+        let is_name =
+            |id: &&str| !id.is_empty() && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
+        let inputs = self.inputs.iter();
+        inputs
+            .filter(|input| !is_foreign(&self.directory.join(format!("{input}.tex"))))
+            .filter_map(|input| input.strip_prefix(&beginning))
+            .filter(is_name)
+            .filter(|id| names.iter().all(|name| name.id != *id))
+            .collect()
     }
 
     /// Whether the text inputs a generated file whose name begins like this.

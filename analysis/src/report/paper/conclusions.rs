@@ -97,15 +97,17 @@ pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> St
     all.extend(RULES.into_iter().filter_map(draw));
     all.extend(results.versions.as_ref().and_then(versions_conclusion));
     itemize(
-        all.iter()
-            .map(item)
-            .chain(experiments.iter().map(experiment_item)),
+        all.iter().map(item).chain(
+            experiments
+                .iter()
+                .map(|one| experiment_item(one, experiments)),
+        ),
     )
 }
 
-fn experiment_item(experiment: &Experiment<'_>) -> String {
+fn experiment_item(experiment: &Experiment<'_>, all: &[Experiment<'_>]) -> String {
     let heading = prose(&Text::plain(&experiment.heading));
-    let findings = prose(&Text::plain(experiment.findings_in(Form::WithRatio)));
+    let findings = prose(&Text::plain(experiment.findings_in(Form::WithRatio, all)));
     format!(
         "\\textbf{{{heading}}} (Section~{}). {findings}",
         experiment.reference()

@@ -39,8 +39,7 @@ pub(super) fn replace(directory: &Path, files: &[GeneratedFile]) -> Result<(), A
         .iter()
         .map(|file| directory.join(&file.name))
         .collect();
-    let is_foreign = |path: &&PathBuf| !is_generated(path) && fs::symlink_metadata(path).is_ok();
-    if let Some(path) = paths.iter().find(is_foreign) {
+    if let Some(path) = paths.iter().find(|path| is_foreign(path)) {
         return Err(AnalysisError::Foreign { path: path.clone() });
     }
     for (path, file) in paths.iter().zip(files) {
@@ -81,6 +80,11 @@ fn remove_outdated(directory: &Path, current: &[PathBuf]) -> Result<(), Analysis
 fn entries(directory: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     entries.map(|entry| entry.path()).collect()
+}
+
+/// Whether a file exists, and is the author's.
+pub(super) fn is_foreign(path: &Path) -> bool {
+    !is_generated(path) && fs::symlink_metadata(path).is_ok()
 }
 
 fn is_generated(path: &Path) -> bool {

@@ -43,7 +43,7 @@ use crate::report::wording::context::Context;
 use crate::{AnalysisError, io_failure};
 use author::{AuthorFiles, Manuscript};
 use experiments::names;
-use experiments::subsection::Experiment;
+use experiments::subsection::{self, Experiment};
 use experiments::{Input, Outline, Part, PartReport, aliases, main_system_context};
 use generated::GeneratedFile;
 use latex::GENERATED;
@@ -116,7 +116,7 @@ pub fn write_paper_with(
     let experiments: Vec<_> = zip(&outline.experiments, zip(&names, &reports))
         .map(|(part, (name, report))| Experiment::new(part, name, report, &data.subject))
         .collect();
-    let manuscript = Manuscript::read(out, MAIN, &names);
+    let manuscript = Manuscript::read(&author, MAIN, &names);
     let mut sections = questions::sections(&results, &experiments);
     let earlier = outline.earlier_experiments();
     let aliases = aliases::assign(&mut sections, &experiments, earlier, &manuscript.labels);
@@ -133,6 +133,8 @@ pub fn write_paper_with(
         &experiments,
         &manuscript,
     ));
+    let former = manuscript.former_experiments(&names);
+    files.extend(former.iter().copied().map(subsection::placeholder));
     files.push(GeneratedFile::tex("values", &macros));
     match criterion {
         Some(directory) => files.extend(microbench::files(directory)?),
@@ -151,6 +153,8 @@ pub fn write_paper_with(
         advice::on_other_systems(&results),
         advice::on_labels(&aliases.ambiguous),
         advice::on_author_files(&author, &names),
+        advice::on_copies(&author, &manuscript, &names),
+        advice::on_former_experiments(&former),
         advice::on_main(
             &manuscript,
             results.versions.is_some(),

@@ -11,6 +11,7 @@ use crate::input::system::Subject;
 use crate::lists::{distinct, text_if};
 use crate::report::document::Text;
 use crate::report::output::table::latex::escape::escape;
+use crate::report::paper::author::Role;
 use crate::report::paper::floats::{caveats_paragraph, figure_float};
 use crate::report::paper::generated::GeneratedFile;
 use crate::report::paper::latex::{GENERATED, paragraph};
@@ -24,6 +25,14 @@ const INSTRUCTIONS: &str = "\
 % The copy is never replaced, and its numbers stay current.
 % You may remove any piece, and enable those that are comments. Each float's label follows its line.
 ";
+
+/// Returns the subsection of an experiment that no longer exists: a box, so that the paper compiles.
+pub(in crate::report::paper) fn placeholder(id: &str) -> GeneratedFile {
+    let stem = format!("{}{id}", Role::Subsection.prefix());
+    let text =
+        format!("\\input{{{GENERATED}/pieces}}\n\\ExperimentMissing{{{GENERATED}/{stem}}}\n");
+    GeneratedFile::tex(&stem, &text)
+}
 
 /// An experiment of the paper.
 pub(in crate::report::paper) struct Experiment<'r> {
@@ -73,30 +82,34 @@ impl<'r> Experiment<'r> {
         &self.report.context
     }
 
-    /// Returns the main finding with its caveats, for an abstract that quotes `all` experiments.
-    pub(in crate::report::paper) fn headline(&self, all: &[Experiment<'_>]) -> String {
+    /// Returns the findings with their caveats, for a text that quotes `all` experiments. The short
+    /// form has only the main finding.
+    pub(in crate::report::paper) fn findings_in(
+        &self,
+        form: Form,
+        all: &[Experiment<'_>],
+    ) -> String {
         let others: Vec<&Finding> = all
             .iter()
             .filter(|other| other.name.id != self.name.id)
             .filter(|other| other.other_system == self.other_system)
-            .filter_map(|other| other.findings.first())
+            .flat_map(|other| other.quoted_in(form))
             .collect();
-        self.worded(self.findings.first().map(|main| main.short_beside(&others)))
-    }
-
-    /// Returns all findings with their caveats.
-    pub(in crate::report::paper) fn findings_in(&self, form: Form) -> String {
-        let has_findings = !self.findings.is_empty();
-        self.worded(has_findings.then(|| finding::paragraph_in(form, &self.findings)))
-    }
-
-    fn worded(&self, findings: Option<String>) -> String {
-        let text = findings
-            .unwrap_or_else(|| format!("The experiment on {} has no valid run.", self.topic()));
+        let text = match self.quoted_in(form) {
+            [] => format!("The experiment on {} has no valid run.", self.topic()),
+            findings => finding::paragraph_in(form, findings, &others),
+        };
         // ⚠ Another system's result must not read as that of the main system.
         match self.other_system {
             Some(system) => format!("For {system}: {text}"),
             None => text,
+        }
+    }
+
+    fn quoted_in(&self, form: Form) -> &[Finding] {
+        match form {
+            Form::Short => &self.findings[..self.findings.len().min(1)],
+            Form::WithRatio | Form::Full => &self.findings,
         }
     }
 
@@ -137,7 +150,7 @@ impl<'r> Experiment<'r> {
             ),
             (
                 "finding".to_owned(),
-                paragraph(&Text::plain(self.findings_in(Form::Full))),
+                paragraph(&Text::plain(self.findings_in(Form::Full, &[]))),
             ),
             ("caveats".to_owned(), caveats_paragraph(&caveats)),
         ];

@@ -17,16 +17,22 @@ pub(crate) fn label(context: &Context<'_>, group: &Group<'_>) -> String {
     label_along(context, &[group], None)
 }
 
-/// Names what some points of one curve `along` a setting have in common.
+/// Names what some points of one curve `along` a setting have in common. A setting that only the
+/// first point's system has is named with that system.
 pub(crate) fn label_along(
     context: &Context<'_>,
     points: &[&Group<'_>],
     along: Option<Setting>,
 ) -> String {
+    let is_missing = |key: Key| points.iter().any(|point| key.value(point).is_none());
     sweep::label_with(context, points, along, &|key, group| match key {
         Key::Of(Setting::Fault) if group.has_faults() => fault(context, group),
         Key::Of(setting @ (Setting::Rtt | Setting::SyncTime)) => {
             english::setting(setting, group.config())
+        }
+        _ if along == Some(Setting::System) && is_missing(key) => {
+            let system = value(context, Setting::System, group);
+            format!("{} for {system}", varied::phrase(key, group))
         }
         _ => varied::phrase(key, group),
     })

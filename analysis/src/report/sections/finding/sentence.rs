@@ -9,15 +9,16 @@ pub(crate) use crate::report::wording::effects::change::Form;
 
 /// Joins the sentences of several findings in full. Their caveats follow, each once.
 pub(crate) fn paragraph(findings: &[Finding]) -> String {
-    paragraph_in(Form::Full, findings)
+    paragraph_in(Form::Full, findings, &[])
 }
 
-/// Like [`paragraph`], in any form. Each form has all caveats.
-pub(crate) fn paragraph_in(form: Form, findings: &[Finding]) -> String {
+/// Like [`paragraph`], in any form, for a text that also has the findings of `others`. Each form has
+/// all caveats.
+pub(crate) fn paragraph_in(form: Form, findings: &[Finding], others: &[&Finding]) -> String {
     let caveats = findings.iter().flat_map(|finding| finding.caveats.clone());
     let sentences = findings
         .iter()
-        .map(|finding| finding.sentence(form, &finding.qualifiers.needed));
+        .map(|finding| finding.sentence(form, finding.qualifiers_beside(others)));
     join_non_empty(sentences.chain(distinct(caveats)), " ")
 }
 
@@ -38,17 +39,13 @@ impl Finding {
         paragraph(std::slice::from_ref(self))
     }
 
-    /// Returns the short form with its caveats, for a text that also has the `others`. It has its
-    /// set-up if nothing else tells it from one of them.
-    pub(crate) fn short_beside(&self, others: &[&Finding]) -> String {
-        let qualifiers = if others.iter().any(|other| self.resembles(other)) {
+    /// Returns the whole set-up if nothing else tells the finding from one of the `others`.
+    fn qualifiers_beside(&self, others: &[&Finding]) -> &str {
+        if others.iter().any(|other| self.resembles(other)) {
             &self.qualifiers.whole
         } else {
             &self.qualifiers.needed
-        };
-        let sentence = self.sentence(Form::Short, qualifiers);
-        let caveats = distinct(self.caveats.clone());
-        join_non_empty([sentence].into_iter().chain(caveats), " ")
+        }
     }
 
     /// Whether the short forms of two findings seem to be about the same configurations.
@@ -139,13 +136,25 @@ fn metric_clauses(by_metric: &[Vec<Reading>], form: Form) -> String {
             let values = readings.iter().map(|reading| reading.value(form));
             listed(values, "and") + ", respectively"
         } else {
-            let values = readings.iter().map(|reading| reading.labelled_value(form));
-            listed(values, "and")
+            labelled_values(readings, form)
         };
         clauses.push(format!("the {} is {values}", readings[0].metric.header()));
         last_labels = labels;
     }
     series(clauses)
+}
+
+/// Lists values with their labels. A label of several settings has commas, so it needs parentheses.
+fn labelled_values(readings: &[Reading], form: Form) -> String {
+    let has_commas = readings.iter().any(|reading| reading.label.contains(", "));
+    let values = readings.iter().map(|reading| {
+        if has_commas && readings.len() > 1 {
+            reading.value_with(form, &reading.label)
+        } else {
+            reading.labelled_value(form)
+        }
+    });
+    listed(values, "and")
 }
 
 /// Gives some metrics of one configuration.
@@ -164,6 +173,11 @@ impl Reading {
 
     /// For example `945 ms (95 % CI 610–1,460)`.
     fn value(&self, form: Form) -> String {
+        self.value_with(form, "")
+    }
+
+    /// For example `945 ms (etcd, 3 replicas; 95 % CI 610–1,460)`.
+    fn value_with(&self, form: Form, remark: &str) -> String {
         let unit = self.metric.unit();
         let [_, interval] = cells::measurement(&self.measured);
         let value = match self.measured.pooled {
@@ -175,7 +189,8 @@ impl Reading {
             PooledValue::Zero | PooledValue::Missing => "unknown".to_owned(),
         };
         let has_interval = form == Form::Full && interval != Cell::Unknown;
-        value + &text_if(has_interval, format!(" (95 % CI {})", interval.shown()))
+        let interval = text_if(has_interval, format!("95 % CI {}", interval.shown()));
+        value + &parenthesized(&[remark, &interval])
     }
 
     /// For example `945 ms with 3 replicas`.

@@ -47,11 +47,15 @@ pub(crate) fn end_to_end(context: &Context<'_>, setting: Setting) -> Option<Find
     end_to_end_among(&effects, &effects.candidates())
 }
 
-/// Compares the systems without faults, which have their own finding.
+/// Compares the systems in the main configurations. Faults have their own finding.
 pub(crate) fn systems_without_faults(context: &Context<'_>) -> Option<Finding> {
     let effects = Effects::new(context, Setting::System);
     let mut candidates = effects.candidates();
     candidates.retain(|effect| !effect.baseline.has_faults());
+    let main = context.main_closed_loops();
+    prefer(&mut candidates, |effect| {
+        main.contains(&effect.baseline) || main.contains(&effect.changed)
+    });
     end_to_end_among(&effects, &candidates)
 }
 
