@@ -281,7 +281,7 @@ fn retirement_notice(cluster: &LocalCluster, running: &[Replica], args: &Args) -
         .map(u64::to_string)
         .collect();
     let notice = format!(
-        "These replicas are not members any more, and will not be started again: {}. Their files stay as they are.",
+        "These replicas are not members any more, and will not be started again: {}. Any files that they left are kept.",
         ids.join(", ")
     );
     // Beside a voter that never starts, a new one would only enlarge the majority.
