@@ -459,10 +459,18 @@ fn the_command_says_what_the_authors_copy_keeps_out_of_the_paper() {
         project.generate("monday tuesday").1.left_out.join("\n")
     };
     let notes = notes_with(&copy);
-    assert!(notes.contains("lacks discussion-tuesday.tex"), "{notes}");
+    assert!(
+        notes.contains("does not input discussion-tuesday.tex"),
+        "{notes}"
+    );
     assert!(!notes.contains("discussion-monday.tex") && !notes.contains("0.1.7"));
-    let notes = notes_with(&(copy + "\\input{discussion-tuesday.tex}\n"));
-    assert!(!notes.contains("discussion-"), "{notes}");
+    for line in [
+        "\\input{discussion-tuesday.tex}",
+        "\\InputIfFileExists{discussion-tuesday}{}{}",
+    ] {
+        let notes = notes_with(&(copy.clone() + line));
+        assert!(!notes.contains("discussion-"), "{notes}");
+    }
     let notes = notes_with("\\ifcsname experiment-monday\\endcsname\\expandafter\\endinput\\fi\n");
     assert!(notes.contains("keeps its old numbers"), "{notes}");
 }
@@ -475,7 +483,7 @@ fn a_subsection_that_the_author_inputs_becomes_a_box_when_its_experiment_is_gone
     project.generate("monday tuesday");
     let own = "generated/experiment-mine.tex";
     project.write(own, "My text");
-    let inputs = ["monday", "tuesday", "mine", "../../outside"];
+    let inputs = ["monday", "Monday", "tuesday", "mine", "../../outside"];
     let inputs = inputs.map(|id| format!("\\input{{generated/experiment-{id}}}\n"));
     project.write("main.tex", &inputs.concat());
     let (files, paper) = project.generate("monday");

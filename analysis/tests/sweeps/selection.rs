@@ -579,7 +579,7 @@ fn a_suite_compares_all_its_systems_in_the_main_configuration() {
     for part in [
         " ms (failover, etcd; 95 % CI ",
         "to etcd (send-only, 64 clients, ",
-        "transport http for telegraft",
+        "transport http for telegraft) lowers",
         "; with nats, the throughput is ",
     ] {
         assert!(paragraph.contains(part), "{part}: {paragraph}");

@@ -226,7 +226,7 @@ pub(super) fn on_copies(
         for file in &name.discussions {
             if author.directory.join(file).exists() && !manuscript.has_input(file) {
                 notes.push(format!(
-                    "The paper lacks {file}, because your {copy} does not input it. Add \\input{{{file}}} to that."
+                    "Your {copy} does not input {file}. To show that discussion there, add \\input{{{file}}}."
                 ));
             }
         }

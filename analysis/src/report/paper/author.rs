@@ -88,7 +88,7 @@ pub(super) struct Manuscript<'a> {
     directory: &'a Path,
     /// The arguments of `\input` and `\include`, without `.tex`.
     inputs: Vec<String>,
-    /// The arguments of `\ExperimentDiscussion`, which are read last.
+    /// The discussions that any command names. They are read last.
     discussions: Vec<String>,
     pub(super) labels: Vec<String>,
     /// Whether the labels of tables that Telegraft wrote are left out.
@@ -150,8 +150,10 @@ impl<'a> Manuscript<'a> {
         for line in text.lines().map(without_comment) {
             self.labels
                 .extend(arguments(line, "\\label{").map(str::to_owned));
+            let opening = format!("{{{}", Role::Discussion.prefix());
+            let ids = arguments(line, &opening).map(|id| id.trim_end_matches(".tex"));
             self.discussions
-                .extend(arguments(line, "\\ExperimentDiscussion{").map(str::to_owned));
+                .extend(ids.map(|id| Role::Discussion.file(id)));
             for name in arguments(line, "\\input{").chain(arguments(line, "\\include{")) {
                 self.add_file(name);
             }
@@ -167,13 +169,13 @@ impl<'a> Manuscript<'a> {
     /// these names.
     pub(super) fn former_experiments(&self, names: &[Name]) -> Vec<&str> {
         let beginning = format!("{GENERATED}/{}", Role::Subsection.prefix());
-        let is_name =
-            |id: &&str| !id.is_empty() && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
+        // TeX may ignore the case of a file's name, so one with capitals may be a current experiment.
+        let is_in_name = |c: char| matches!(c, 'a'..='z' | '0'..='9' | '-');
         let inputs = self.inputs.iter();
         inputs
             .filter(|input| !is_foreign(&self.directory.join(format!("{input}.tex"))))
             .filter_map(|input| input.strip_prefix(&beginning))
-            .filter(is_name)
+            .filter(|id| !id.is_empty() && id.chars().all(is_in_name))
             .filter(|id| names.iter().all(|name| name.id != *id))
             .collect()
     }

@@ -44,7 +44,11 @@ pub(super) fn largest(context: &Context<'_>, setting: Setting) -> Option<Finding
 /// and the others follow without a ratio.
 pub(crate) fn end_to_end(context: &Context<'_>, setting: Setting) -> Option<Finding> {
     let effects = Effects::new(context, setting);
-    end_to_end_among(&effects, &effects.candidates())
+    end_to_end_among(
+        &effects,
+        &effects.candidates(),
+        "where the effect is largest",
+    )
 }
 
 /// Compares the systems in the main configurations. Faults have their own finding.
@@ -56,10 +60,15 @@ pub(crate) fn systems_without_faults(context: &Context<'_>) -> Option<Finding> {
     prefer(&mut candidates, |effect| {
         main.contains(&effect.baseline) || main.contains(&effect.changed)
     });
-    end_to_end_among(&effects, &candidates)
+    end_to_end_among(&effects, &candidates, "")
 }
 
-fn end_to_end_among<'c>(effects: &Effects<'c>, candidates: &[&Effect<'c>]) -> Option<Finding> {
+/// The sentence gives the `reason` for its curve, if there were several to choose from.
+fn end_to_end_among<'c>(
+    effects: &Effects<'c>,
+    candidates: &[&Effect<'c>],
+    reason: &str,
+) -> Option<Finding> {
     let context = effects.context;
     let setting = effects.setting;
     let Some(largest) = largest_of(candidates) else {
@@ -83,10 +92,7 @@ fn end_to_end_among<'c>(effects: &Effects<'c>, candidates: &[&Effect<'c>]) -> Op
 
     let mut step = effects.step(&compared);
     if !candidates.iter().all(|effect| effect.lies_on(curve)) {
-        step.conditions = join_non_empty(
-            [step.conditions, "where the effect is largest".to_owned()],
-            ", ",
-        );
+        step.conditions = join_non_empty([step.conditions, reason.to_owned()], ", ");
     }
     let mut further = Vec::new();
     for (group, readings) in effects.others(&compared, &points) {
