@@ -65,7 +65,6 @@ fn the_paper_has_the_timeline_and_the_duration_of_a_join() {
     let generated = paper(joins(&[Some(3.0), Some(4.0), Some(8.0)]).path());
     for (name, expected) in [
         ("subsections", "\\label{fig:timeline-"),
-        ("aliases", "\\label{fig:timeline}"),
         ("subsections", "\\label{tab:maintenance"),
         ("subsections", "join time is 3.00~s"),
         ("abstract", "join time is 3.00~s"),

@@ -179,14 +179,14 @@ fn only_the_files_have_the_phases_of_an_open_loop_without_percentiles() {
         let draft = report::draft(&[dir.path().to_owned()]).unwrap();
         draft.write(dir.path()).unwrap();
         let generated = paper(dir.path());
-        let latex = (generated("subsections") + &generated("aliases")).replace('~', " ");
+        let latex = generated("subsections").replace('~', " ");
         let phase = "0s: no fault";
         let report = draft.report();
         let summary = draft.styled_summary("");
         for text in [&report.markdown, &report.terminal, &summary, &latex] {
             assert_eq!(text.contains(phase), is_shown, "{arrival}: {text}");
         }
-        assert!(latex.contains("tab:phases"), "{latex}");
+        assert_eq!(latex.contains("tab:phases"), is_shown, "{latex}");
         let file = fs::read_to_string(dir.path().join("tables/phases.csv")).unwrap();
         assert!(file.contains(phase), "{file}");
     }

@@ -125,11 +125,6 @@ fn separate_experiments_keep_their_order_and_their_own_values() {
         assert!(files.values().all(|text| !text.contains("\\gap")));
 
         assert_unique_labels(&files);
-        let short_label = format!(
-            "{{generated/{}/table-results}}{{table}}{{\\label{{tab:results\\",
-            order[0]
-        );
-        assert!(files["aliases.tex"].contains(&short_label));
     }
 }
 
@@ -260,7 +255,7 @@ fn only_questions_and_hypotheses_with_results_are_switched_on() {
 }
 
 #[test]
-fn an_earlier_main_tex_gets_the_experiments_and_a_note() {
+fn a_main_tex_without_the_experiments_gets_a_note() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [sizes(dir.path(), "sizes")];
     let out = dir.path().join("paper");
@@ -271,8 +266,6 @@ fn an_earlier_main_tex_gets_the_experiments_and_a_note() {
     assert!(!has_note());
     fs::write(out.join("main.tex"), "\\input{generated/threats}").unwrap();
     assert!(has_note());
-    let threats = fs::read_to_string(out.join("generated/threats.tex")).unwrap();
-    assert!(threats.ends_with("\\input{generated/experiment-sizes}\n"));
 }
 
 #[test]

@@ -176,7 +176,6 @@ fn a_sweep_with_a_missing_configuration_stays_a_sweep() {
         other_workload(64),
     ]);
     let generated = paper(dir.path());
-    assert!(generated("values").contains("IsSweep"));
     assert!(generated("subsections").contains("tab:results"));
     assert!(generated("actors-answer").contains("No experiment of this report"));
 }
@@ -186,7 +185,7 @@ fn a_workload_in_a_second_directory_makes_no_sweep() {
     let first = users_results(&[load(3, 64, 930, 1.0)]);
     let second = users_results(&[other_workload(64)]);
     let files = super::subject::paper(&[first.path().to_owned(), second.path().to_owned()]);
-    assert!(!files["values.tex"].contains("IsSweep"));
+    assert!(!files["values.tex"].contains("HasExperiments"));
     assert!(files["replicas-answer.tex"].contains("do not answer"));
 }
 

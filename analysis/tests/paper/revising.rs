@@ -265,7 +265,7 @@ fn a_single_run_before_a_sweep_does_not_take_its_subsection() {
 }
 
 #[test]
-fn a_loop_in_descending_order_is_the_same_sweep_and_keeps_its_released_names() {
+fn a_loop_in_descending_order_is_the_same_sweep() {
     let project = Project::new();
     results(project.root(), "few", &[|row| set_clients(row, 8)]);
     results(project.root(), "many", &[|row| set_clients(row, 32)]);
@@ -275,23 +275,7 @@ fn a_loop_in_descending_order_is_the_same_sweep_and_keeps_its_released_names() {
         assert_eq!(descending[file], ascending[file]);
     }
     assert!(descending["experiment-few.tex"].contains("few/table-results}"));
-    assert!(descending.contains_key("throughput-clients.pdf"));
-    for label in [
-        "fig:throughput-clients",
-        "tab:summary",
-        "tab:summary-few",
-        "tab:latency-typical",
-        "tab:latency-typical-few",
-    ] {
-        assert!(labels(&descending).contains(&label), "{label}");
-    }
-    assert!(descending["aliases.tex"].contains("few/table-results}{\\SummaryCaption}"));
     assert_unique_labels(&descending);
-
-    // The loop takes no short label from a later experiment.
-    crash(project.root(), "crash", "one");
-    let aliases = &project.generate("many few crash").0["aliases.tex"];
-    assert!(!aliases.contains("{tab:results\\"), "{aliases}");
 }
 
 #[test]
@@ -463,7 +447,7 @@ fn the_command_says_what_the_authors_copy_keeps_out_of_the_paper() {
         notes.contains("does not input discussion-tuesday.tex"),
         "{notes}"
     );
-    assert!(!notes.contains("discussion-monday.tex") && !notes.contains("0.1.7"));
+    assert!(!notes.contains("discussion-monday.tex"));
     for line in [
         "\\input{discussion-tuesday.tex}",
         "\\InputIfFileExists{discussion-tuesday}{}{}",
@@ -471,8 +455,6 @@ fn the_command_says_what_the_authors_copy_keeps_out_of_the_paper() {
         let notes = notes_with(&(copy.clone() + line));
         assert!(!notes.contains("discussion-"), "{notes}");
     }
-    let notes = notes_with("\\ifcsname experiment-monday\\endcsname\\expandafter\\endinput\\fi\n");
-    assert!(notes.contains("keeps its old numbers"), "{notes}");
 }
 
 #[test]
@@ -524,22 +506,31 @@ fn a_file_that_two_experiments_could_claim_goes_to_neither() {
 }
 
 #[test]
-fn a_short_label_yields_to_the_authors_copy() {
+fn each_label_of_an_experiment_has_its_name() {
     let project = Project::new();
     sizes(project.root(), "sizes");
-    delays(project.root(), "delays");
-    project.write(
-        "experiment-delays.tex",
-        "% \\label{tab:effects}\n\\input{mine}",
-    );
-    project.write(
-        "mine.tex",
-        "\\label{tab:results\\ifnum1>1 -2\\fi}\\input{mine}",
-    );
-    let (files, paper) = project.generate("sizes delays");
+    let (files, _) = project.generate("sizes");
     let labels = labels(&files);
-    assert!(labels.contains(&"tab:effects") && !labels.contains(&"tab:results"));
-    assert!(paper.contents[1].contains("your experiment-delays.tex replaces"));
+    assert!(labels.contains(&"tab:results-sizes"), "{labels:?}");
+    assert!(!labels.contains(&"tab:results") && !labels.contains(&"fig:throughput-replicas"));
+}
+
+#[test]
+fn outdated_generated_files_are_removed_and_the_authors_stay() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    let (before, _) = project.generate("sizes");
+    let directory = project.out().join("generated");
+    for (from, to) in [
+        ("sizes/throughput-replicas.pdf", "speed-2.pdf"),
+        ("pieces.tex", "aliases.tex"),
+    ] {
+        fs::copy(directory.join(from), directory.join(to)).unwrap();
+    }
+    project.write("generated/mine.pdf", "%PDF-1.4");
+    let (mut after, _) = project.generate("sizes");
+    assert!(after.remove("mine.pdf").is_some());
+    assert!(after.keys().eq(before.keys()), "{:?}", after.keys());
 }
 
 #[test]
@@ -564,28 +555,12 @@ fn a_macro_without_a_name_has_the_trials_of_the_first_experiment() {
 }
 
 #[test]
-fn a_main_tex_with_its_own_threats_still_gets_the_experiments() {
+fn only_one_generated_file_inputs_the_experiments() {
     let project = Project::new();
     sizes(project.root(), "sizes");
-    let carriers = || {
-        let mut files = project.generate("sizes").0;
-        files.retain(|_, text| text.contains("\\input{generated/experiment-sizes}"));
-        files.into_keys().collect::<Vec<_>>()
-    };
-    assert_eq!(carriers(), ["experiments.tex", "threats.tex"]);
-    project.write(
-        "main.tex",
-        "\\input{generated/speed-table}\n% \\input{generated/threats}",
-    );
-    assert_eq!(
-        carriers(),
-        [
-            "conclusions.tex",
-            "experiments.tex",
-            "speed-table.tex",
-            "threats.tex"
-        ]
-    );
+    let (mut files, _) = project.generate("sizes");
+    files.retain(|_, text| text.contains("\\input{generated/experiment-sizes}"));
+    assert!(files.keys().eq(["experiments.tex"]), "{:?}", files.keys());
 }
 
 #[test]

@@ -81,6 +81,6 @@ pub(crate) fn is_plot(path: &Path) -> bool {
 
 /// Whether the file belongs to a table of a report. `NAME.tex`, which is always written with the
 /// other files, has a typical first line.
-pub(crate) fn is_table(path: &Path) -> bool {
+pub(super) fn is_table(path: &Path) -> bool {
     head(&path.with_extension("tex")).is_some_and(|head| head.starts_with(TEX_BEGINNING))
 }

@@ -18,7 +18,7 @@ use crate::report::sections::summary::{self, Summary};
 const MISSING_VERSIONS_SECTION: &str = "main.tex lacks the section \"Before and after\". Add \\input{generated/versions-answer} to it, and the \
     same for versions-figure and versions-table.";
 
-const MISSING_EXPERIMENTS: &str = "main.tex lacks \\input{generated/experiments}, so the experiments follow another generated text. \
+const MISSING_EXPERIMENTS: &str = "main.tex lacks \\input{generated/experiments}, so the paper has no subsections on the experiments. \
     Add that line before the threats to validity.";
 
 /// Lists directories as the user gave them. The searches of one `find-max` count as one.
@@ -218,11 +218,6 @@ pub(super) fn on_copies(
     let mut notes = Vec::new();
     for name in names {
         let copy = Role::Subsection.file(&name.id);
-        if author.has_fixed_copy(&name.id) {
-            notes.push(format!(
-                "Your {copy} is from 0.1.7, so it keeps its old numbers and tables. Copy {GENERATED}/{copy} again, and repeat your edits."
-            ));
-        }
         for file in &name.discussions {
             if author.directory.join(file).exists() && !manuscript.has_input(file) {
                 notes.push(format!(

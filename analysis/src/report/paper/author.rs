@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use super::experiments::names::{Name, macro_prefix};
 use super::generated::is_foreign;
 use super::latex::GENERATED;
-use crate::report::output::own_files;
 
 /// What an author's file on an experiment is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -67,12 +66,6 @@ impl AuthorFiles {
             || text.contains(&format!("\\{}", macro_prefix(experiment)))
     }
 
-    /// Whether the author has copied a subsection of 0.1.7, which had its numbers in it.
-    pub(super) fn has_fixed_copy(&self, experiment: &str) -> bool {
-        let guard = format!("\\ifcsname experiment-{experiment}\\endcsname");
-        self.text(Role::Subsection, experiment).contains(&guard)
-    }
-
     fn text(&self, role: Role, experiment: &str) -> String {
         let bytes = fs::read(self.directory.join(role.file(experiment))).unwrap_or_default();
         String::from_utf8_lossy(&bytes).into_owned()
@@ -90,9 +83,6 @@ pub(super) struct Manuscript<'a> {
     inputs: Vec<String>,
     /// The discussions that any command names. They are read last.
     discussions: Vec<String>,
-    pub(super) labels: Vec<String>,
-    /// Whether the labels of tables that Telegraft wrote are left out.
-    skips_tables: bool,
 }
 
 impl<'a> Manuscript<'a> {
@@ -103,8 +93,6 @@ impl<'a> Manuscript<'a> {
             directory,
             inputs: Vec::new(),
             discussions: Vec::new(),
-            labels: Vec::new(),
-            skips_tables: false,
         };
         for name in names {
             if author.has(Role::Subsection, &name.id) {
@@ -113,8 +101,6 @@ impl<'a> Manuscript<'a> {
                 manuscript.discussions.extend_from_slice(&name.discussions);
             }
         }
-        // Outside a copied subsection, authors refer to a second table of one name as `tab:NAME-2`.
-        manuscript.skips_tables = true;
         if directory.join("main.tex").exists() {
             manuscript.add_file("main");
         } else {
@@ -138,8 +124,7 @@ impl<'a> Manuscript<'a> {
         }
         self.inputs.push(name.to_owned());
         let path = self.directory.join(format!("{name}.tex"));
-        let is_skipped = self.skips_tables && own_files::is_table(&path);
-        if Path::new(name).starts_with(GENERATED) || !path.is_file() || is_skipped {
+        if Path::new(name).starts_with(GENERATED) || !path.is_file() {
             return;
         }
         let bytes = fs::read(path).unwrap_or_default();
@@ -148,8 +133,6 @@ impl<'a> Manuscript<'a> {
 
     fn add_text(&mut self, text: &str) {
         for line in text.lines().map(without_comment) {
-            self.labels
-                .extend(arguments(line, "\\label{").map(str::to_owned));
             let opening = format!("{{{}", Role::Discussion.prefix());
             let ids = arguments(line, &opening).map(|id| id.trim_end_matches(".tex"));
             self.discussions

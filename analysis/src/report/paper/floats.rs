@@ -54,7 +54,7 @@ pub(super) struct Floats {
     pub(super) figures: Vec<NamedFigure>,
     pub(super) tables: Vec<Table>,
     /// The names of tables without a value. Their labels refer to the last table.
-    pub(super) blank_tables: Vec<String>,
+    blank_tables: Vec<String>,
 }
 
 impl Floats {
@@ -205,34 +205,14 @@ pub(super) struct Labels {
 }
 
 impl Labels {
-    /// A table's caption is a macro, so names that give the same macro count as equal.
-    pub(super) fn is_free(&self, kind: Kind, name: &str) -> bool {
-        !self.taken.contains(&(kind, macro_name(name)))
-    }
-
-    /// Takes a name, and returns whether it was free.
+    /// Takes a name, and returns whether it was free. A table's caption is a macro, so names that
+    /// give the same macro count as equal.
     pub(super) fn take(&mut self, kind: Kind, name: &str) -> bool {
         self.taken.insert((kind, macro_name(name)))
     }
 
-    /// Takes the name in an author's label such as `tab:results`, if a float could have it.
-    pub(super) fn take_label(&mut self, label: &str) {
-        let is_slug = |name: &str| {
-            name.bytes()
-                .all(|c| matches!(c, b'a'..=b'z' | b'0'..=b'9' | b'-'))
-        };
-        for kind in [Kind::Figure, Kind::Table] {
-            if let Some((prefix, name)) = label.split_once(':')
-                && prefix == kind.prefix()
-                && is_slug(name)
-            {
-                self.take(kind, name);
-            }
-        }
-    }
-
     /// Takes `name`, or else the first free name with the `suffix`.
-    pub(super) fn claim(&mut self, kind: Kind, name: &str, suffix: &str) -> String {
+    fn claim(&mut self, kind: Kind, name: &str, suffix: &str) -> String {
         let suffixed = (0..).map(|nth| numbered(&format!("{name}-{suffix}"), nth));
         let mut candidates = std::iter::once(name.to_owned()).chain(suffixed);
         candidates

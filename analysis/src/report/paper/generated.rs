@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::author::Role;
 use crate::report::document::Figure;
 use crate::report::output::own_files;
 use crate::{AnalysisError, io_failure};
@@ -54,16 +53,15 @@ pub(super) fn replace(directory: &Path, files: &[GeneratedFile]) -> Result<(), A
     remove_outdated(directory, &paths)
 }
 
-/// Removes the subsections and pieces that are not `current`, so that no paper shows their numbers.
+/// Removes the generated files that are not `current`, so that no paper shows their numbers.
 fn remove_outdated(directory: &Path, current: &[PathBuf]) -> Result<(), AnalysisError> {
     let mut outdated = Vec::new();
     let mut experiments = Vec::new();
     for path in entries(directory) {
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
         if !path.is_symlink() && has_header(&path.join("description.tex")) {
             outdated.extend(entries(&path));
             experiments.push(path);
-        } else if name.starts_with(Role::Subsection.prefix()) {
+        } else {
             outdated.push(path);
         }
     }

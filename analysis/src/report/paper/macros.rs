@@ -1,6 +1,6 @@
 //! The macros that tell `main.tex` its subject, its sections and its hypotheses.
 //!
-//! ⚠ Authors keep the `main.tex` of an earlier version, so a macro never goes away.
+//! ⚠ Authors keep their `main.tex`, so each macro that the last release's template reads must stay.
 
 use telegraft_formats::settings::Setting;
 
@@ -45,8 +45,6 @@ pub(super) fn subject(whole: &Context<'_>) -> String {
     define("TelegraftVersion", &version)
         + &define("SubjectName", whole.data.subject.name())
         + &switch(kind)
-        // Only the `main.tex` of earlier versions reads this one.
-        + &switches([("IsSweep", whole.is_users_experiment())])
 }
 
 /// Says which questions have an answer in their own section, and which have one anywhere.

@@ -44,15 +44,13 @@ use crate::{AnalysisError, io_failure};
 use author::{AuthorFiles, Manuscript};
 use experiments::names;
 use experiments::subsection::{self, Experiment};
-use experiments::{Input, Outline, Part, PartReport, aliases, main_system_context};
+use experiments::{Input, Outline, Part, PartReport, main_system_context};
+use floats::Labels;
 use generated::GeneratedFile;
 use latex::GENERATED;
 use questions::PaperSection;
 
 const MAIN: &str = include_str!("main.tex");
-
-/// The files that end a question's results in every `main.tex` of 0.1.6, the last one first.
-const QUESTION_ENDS: [&str; 3] = ["replicas-table", "latency-table", "speed-table"];
 
 /// What was written.
 #[derive(Clone, Debug)]
@@ -118,21 +116,14 @@ pub fn write_paper_with(
         .collect();
     let manuscript = Manuscript::read(&author, MAIN, &names);
     let mut sections = questions::sections(&results, &experiments);
-    let earlier = outline.earlier_experiments();
-    let aliases = aliases::assign(&mut sections, &experiments, earlier, &manuscript.labels);
+    let ambiguous = assign_labels(&mut sections, &experiments);
 
     let mut macros = numbers(&results, &outline, &experiments);
     macros += &macros::subject(results.whole);
     macros += &macros::sections(&sections, &experiments);
     macros += &macros::hypotheses(results.whole, &questions.context, &experiments);
     macros += &text_if(criterion.is_some(), macros::switch(microbench::SWITCH));
-    let mut files = aliases.files;
-    files.extend(texts_and_plots(
-        &results,
-        &sections,
-        &experiments,
-        &manuscript,
-    ));
+    let mut files = texts_and_plots(&results, &sections, &experiments);
     let former = manuscript.former_experiments(&names);
     files.extend(former.iter().copied().map(subsection::placeholder));
     files.push(GeneratedFile::tex("values", &macros));
@@ -151,7 +142,7 @@ pub fn write_paper_with(
         advice::ignored_names(&data, arguments, criterion),
         advice::left_out(&data, &outline, &questions),
         advice::on_other_systems(&results),
-        advice::on_labels(&aliases.ambiguous),
+        advice::on_labels(&ambiguous),
         advice::on_author_files(&author, &names),
         advice::on_copies(&author, &manuscript, &names),
         advice::on_former_experiments(&former),
@@ -187,6 +178,22 @@ struct Results<'r> {
     versions: Option<Versions<'r, 'r>>,
 }
 
+/// Makes the labels of the questions' floats unique. Returns the labels that floats of two
+/// experiments have.
+fn assign_labels(sections: &mut [PaperSection], experiments: &[Experiment<'_>]) -> Vec<String> {
+    let mut labels = Labels::default();
+    let mut ambiguous = Vec::new();
+    for (kind, name) in experiments.iter().flat_map(Experiment::labels) {
+        if !labels.take(kind, &name) {
+            ambiguous.push(format!("{}:{name}", kind.prefix()));
+        }
+    }
+    for section in sections {
+        section.floats.claim_labels(&mut labels);
+    }
+    ambiguous
+}
+
 /// Returns the macros for the numbers of all systems, and then those of each experiment.
 fn numbers(results: &Results<'_>, outline: &Outline, experiments: &[Experiment<'_>]) -> String {
     let has_others = results.all_systems.data.of_others().next().is_some();
@@ -212,7 +219,6 @@ fn texts_and_plots(
     results: &Results<'_>,
     sections: &[PaperSection],
     experiments: &[Experiment<'_>],
-    manuscript: &Manuscript<'_>,
 ) -> Vec<GeneratedFile> {
     let presented = results.presented;
     let method = method::method(
@@ -229,7 +235,7 @@ fn texts_and_plots(
         ("abstract", abstract_text::latex(results, experiments)),
         ("aspects", aspects.collect()),
         ("method", method),
-        ("experiments", inputs.clone()),
+        ("experiments", inputs),
         ("pieces", experiments::COMMANDS.to_owned()),
         (
             "threats",
@@ -254,27 +260,10 @@ fn texts_and_plots(
         }
         files.extend(section.floats.pdfs());
     }
-    let carriers = carriers(manuscript);
     for (name, text) in texts {
-        let carried = text_if(carriers.contains(&name.as_str()), &inputs);
-        files.push(GeneratedFile::tex(&name, &(text + &carried)));
+        files.push(GeneratedFile::tex(&name, &text));
     }
     files
-}
-
-/// Returns the generated texts that end with the experiments, for a `main.tex` without a line for them.
-/// A subsection appears only at its first input.
-fn carriers(manuscript: &Manuscript<'_>) -> Vec<&'static str> {
-    let mut carriers = vec!["threats"];
-    if !manuscript.inputs("experiment") && !manuscript.inputs("threats") {
-        carriers.extend(
-            QUESTION_ENDS
-                .into_iter()
-                .find(|name| manuscript.inputs(name)),
-        );
-        carriers.push("conclusions");
-    }
-    carriers
 }
 
 /// Writes `main.tex` unless it exists. Returns whether the file was created.

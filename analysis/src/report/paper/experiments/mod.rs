@@ -7,9 +7,7 @@
 //! | `description.rs` | its heading, and what it varied |
 //! | `pieces.rs` | its figures and tables |
 //! | `subsection.rs` | its files, which use the LaTeX commands of `pieces.tex` |
-//! | `aliases.rs` | the short labels, which depend on the order of the experiments |
 
-pub(super) mod aliases;
 pub(super) mod description;
 pub(super) mod names;
 mod pieces;
@@ -117,7 +115,7 @@ impl Outline {
     }
 
     /// Returns the number of experiments that precede the questions' results on the command line.
-    pub(super) fn earlier_experiments(&self) -> usize {
+    fn earlier_experiments(&self) -> usize {
         let experiments = &self.experiments;
         experiments.partition_point(|part| part.position < self.questions.position)
     }
@@ -254,7 +252,7 @@ impl Part {
             return false;
         }
         let all_systems = Context::of_experiment(&self.all_systems);
-        // "Before and after" has these results. As the first experiment, they also need its labels.
+        // "Before and after" has these results. As the first experiment, they get a subsection too.
         if self.position > 0 && Versions::find(&all_systems).is_some() {
             return true;
         }
@@ -278,15 +276,6 @@ impl Part {
 
     pub(super) fn experiment_report(&self) -> PartReport<'_> {
         self.report_in(Context::of_experiment(&self.all_systems))
-    }
-
-    /// Returns [`Part::report`] if that is no sweep, unlike the `experiment`. Earlier versions took
-    /// their floats from it, and had no named experiments.
-    fn former_report(&self, experiment: &PartReport<'_>) -> Option<PartReport<'_>> {
-        let may_differ =
-            self.name.is_none() && self.directories.len() > 1 && experiment.context.is_sweep();
-        let former = may_differ.then(|| self.report())?;
-        (!former.context.is_sweep()).then_some(former)
     }
 
     fn report_in<'p>(&'p self, all_systems: Context<'p>) -> PartReport<'p> {

@@ -7,13 +7,13 @@ use crate::groups::metric::Metric;
 use crate::lists::present;
 use crate::report::document::{Block, Figure, Table, TableId};
 use crate::report::paper::floats::{Floats, Kind, NamedFigure, numbered_figures};
-use crate::report::paper::questions::{self, PaperSection};
+use crate::report::paper::questions;
 use crate::report::sections::results::{faults, sweep};
 use crate::report::sections::{over_time, sweep_figures};
 use crate::report::wording::caveats;
 use crate::report::wording::cells::numbered;
 
-/// A sweep's table of results has the values of these tables, and gets their labels.
+/// A sweep's table of results has the values of these tables.
 const REPLACED_TABLES: [TableId; 4] = [
     TableId::Summary,
     TableId::Sweep,
@@ -36,10 +36,6 @@ pub(super) struct Piece {
     pub(super) float: Float,
     /// Whether its line in the subsection is a comment.
     pub(super) is_optional: bool,
-    /// Its short name among the report's lead floats.
-    pub(super) lead_name: Option<String>,
-    /// Its short names in the paper's questions, such as `speed-2`.
-    pub(super) question_names: Vec<String>,
 }
 
 impl Piece {
@@ -48,8 +44,6 @@ impl Piece {
             stem,
             float,
             is_optional: true,
-            lead_name: None,
-            question_names: Vec::new(),
         }
     }
 
@@ -85,10 +79,6 @@ impl Piece {
 pub(super) struct Pieces {
     /// In the order of the subsection's lines.
     pub(super) all: Vec<Piece>,
-    /// The names of the tables whose values the first table has.
-    pub(super) replaced_tables: Vec<String>,
-    /// The names of the tables without a value.
-    pub(super) blank_tables: Vec<String>,
 }
 
 impl Pieces {
@@ -99,80 +89,34 @@ impl Pieces {
         lead.match_report(report);
         let sections = questions::on_measurements(report, true);
         let mut pieces = Pieces::default();
+        let mut optional = Floats::default();
         for named in lead.figures {
-            let name = named.name.clone();
-            let piece = pieces.figure(named.figure);
-            piece.is_optional = false;
-            piece.lead_name.get_or_insert(name);
+            pieces.figure(named.figure).is_optional = false;
         }
         for figure in figures_of_further_settings(report) {
             pieces.figure(figure).is_optional = false;
         }
-        for named in question_figures(report, &sections) {
-            let name = named.name.clone();
-            pieces.figure(named.figure).question_names.push(name);
-        }
-        let mut optional = Floats::default();
-        pieces.blank_tables = lead.blank_tables;
-        for section in sections {
-            for table in section.floats.tables {
-                let mut known = lead.tables.iter().chain(&optional.tables);
-                if known.any(|other| other.name == table.name) {
-                    continue;
-                }
-                let name = table.name.clone();
-                match beside_results(table, report) {
-                    Some(table) => optional.add_table(table),
-                    None => pieces.replaced_tables.push(name),
-                }
+        for table in sections.iter().flat_map(|section| &section.floats.tables) {
+            if let Some(table) = beside_results(table.clone(), report) {
+                optional.add_table(table);
             }
-            pieces.blank_tables.extend(section.floats.blank_tables);
         }
-        pieces.blank_tables.extend(optional.blank_tables);
-        // Earlier versions made a grid of several sweeps.
-        if report.context.is_sweep() {
-            pieces.replaced_tables.push(TableId::Sweep.into());
+        for named in sections
+            .into_iter()
+            .flat_map(|section| section.floats.figures)
+        {
+            pieces.figure(named.figure);
+        }
+        if let Some(figure) = leading_figure(report) {
+            pieces.figure(figure);
         }
         for table in lead.tables {
-            let piece = pieces.table(table);
-            piece.is_optional = false;
-            piece.lead_name = Some(piece.stem.clone());
+            pieces.table(table).is_optional = false;
         }
         for table in optional.tables {
-            let piece = pieces.table(table);
-            piece.question_names.push(piece.stem.clone());
+            pieces.table(table);
         }
         pieces
-    }
-
-    /// Gives this sweep the short names of the `former` pieces, which show the same results as no
-    /// sweep. A float that only they have becomes an optional piece.
-    pub(super) fn take_short_names(&mut self, former: Pieces, experiment: &str) {
-        for piece in &mut self.all {
-            piece.lead_name = None;
-            piece.question_names.clear();
-        }
-        self.replaced_tables = former.replaced_tables;
-        self.blank_tables = former.blank_tables;
-        for old in former.all {
-            let piece = match old.float {
-                Float::Figure(figure) => self.figure(*figure),
-                Float::Table(mut table) => {
-                    if let Some(id) = table.id().filter(|id| REPLACED_TABLES.contains(id)) {
-                        self.replaced_tables
-                            .push(format!("{}-{experiment}", old.stem));
-                        if id != TableId::Summary {
-                            self.replaced_tables.push(old.stem);
-                            continue;
-                        }
-                        table.name = TableId::Results.into();
-                    }
-                    self.table(*table)
-                }
-            };
-            piece.lead_name = old.lead_name;
-            piece.question_names = old.question_names;
-        }
     }
 
     /// Returns the piece of a table's name, and adds it if it is new.
@@ -273,35 +217,12 @@ fn lead_tables(report: &PartReport<'_>) -> Vec<Table> {
     tables
 }
 
-fn question_figures(report: &PartReport<'_>, sections: &[PaperSection]) -> Vec<NamedFigure> {
-    let mut figures: Vec<NamedFigure> = sections
-        .iter()
-        .flat_map(|section| section.floats.figures.clone())
-        .collect();
-    if let Some(leading) = leading_figure(report, &figures)
-        && figures
-            .iter()
-            .all(|named| named.figure.name != leading.figure.name)
-    {
-        figures.push(leading);
-    }
-    figures
-}
-
-/// Returns the plot of a sweep's leading metric. It has the next number of that metric's question.
-fn leading_figure(report: &PartReport<'_>, taken: &[NamedFigure]) -> Option<NamedFigure> {
+/// Returns the plot of a sweep's leading metric.
+fn leading_figure(report: &PartReport<'_>) -> Option<Figure> {
     let context = &report.context;
     let plot = sweep::figure_name(context).filter(|_| context.is_sweep())?;
     let mut figures = report.document.figures().into_iter();
-    let figure = figures.find(|figure| figure.name == plot)?.clone();
-    let question = match sweep::groups(context).first()?.leading_metric() {
-        Metric::AchievedPerS => "speed",
-        Metric::ElectionTime => "elections",
-        _ => "latency",
-    };
-    let is_free = |name: &String| taken.iter().all(|named| named.name != *name);
-    let name = (0..).map(|nth| numbered(question, nth)).find(is_free)?;
-    Some(NamedFigure { name, figure })
+    figures.find(|figure| figure.name == plot).cloned()
 }
 
 /// Returns what a question's table adds to a sweep's table of results.

@@ -12,7 +12,7 @@ use crate::lists::{distinct, text_if};
 use crate::report::document::Text;
 use crate::report::output::table::latex::escape::escape;
 use crate::report::paper::author::Role;
-use crate::report::paper::floats::{caveats_paragraph, figure_float};
+use crate::report::paper::floats::{Kind, caveats_paragraph, figure_float};
 use crate::report::paper::generated::GeneratedFile;
 use crate::report::paper::latex::{GENERATED, paragraph};
 use crate::report::paper::method::directories_sentence;
@@ -39,7 +39,7 @@ pub(in crate::report::paper) struct Experiment<'r> {
     pub(in crate::report::paper) name: &'r Name,
     pub(in crate::report::paper) report: &'r PartReport<'r>,
     pub(in crate::report::paper) heading: String,
-    pub(super) pieces: Pieces,
+    pieces: Pieces,
     /// Whether the author chose its name.
     is_named: bool,
     /// The system that was measured, unless it is the paper's main system.
@@ -60,10 +60,6 @@ impl<'r> Experiment<'r> {
             subject => Some(subject.name()),
         };
         let heading = description::heading(&report.context);
-        let mut pieces = Pieces::new(report);
-        if let Some(former) = part.former_report(report) {
-            pieces.take_short_names(Pieces::new(&former), &name.id);
-        }
         Experiment {
             name,
             report,
@@ -71,7 +67,7 @@ impl<'r> Experiment<'r> {
                 Some(system) => format!("{heading}, for {system}"),
                 None => heading,
             },
-            pieces,
+            pieces: Pieces::new(report),
             is_named: part.name.is_some(),
             other_system,
             findings: finding::findings(&report.context),
@@ -127,13 +123,19 @@ impl<'r> Experiment<'r> {
         format!("\\ref{{sec:{}}}", self.name.subsection())
     }
 
-    /// Returns the name of a float's own label: `results-link-delay` for `tab:results-link-delay`.
-    pub(super) fn label(&self, piece: &Piece) -> String {
+    /// Returns the kind and the name of each float's label.
+    pub(in crate::report::paper) fn labels(&self) -> impl Iterator<Item = (Kind, String)> {
+        let pieces = self.pieces.all.iter();
+        pieces.map(|piece| (piece.kind(), self.label(piece)))
+    }
+
+    /// Returns the name of a float's label: `results-link-delay` for `tab:results-link-delay`.
+    fn label(&self, piece: &Piece) -> String {
         format!("{}-{}", piece.stem, self.name.id)
     }
 
     /// Returns the path by which LaTeX finds a piece.
-    pub(super) fn path(&self, file: &str) -> String {
+    fn path(&self, file: &str) -> String {
         format!("{GENERATED}/{}/{file}", self.name.id)
     }
 
