@@ -11,7 +11,7 @@ use std::time::Duration;
 use page::Page;
 use supervisor::{Speed, Supervisor};
 use telegraft_cluster::http::Origin;
-use telegraft_cluster::local::{Extras, Links, LocalCluster, LocalOptions, Replica};
+use telegraft_cluster::local::{Links, LocalCluster, LocalOptions, Replica};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::say;
@@ -149,6 +149,11 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     let timeout = tuning.timing().map_err(Failure::usage)?.election_timeout();
     let conditions = (&args.conditions).into();
     check_delays(&conditions, timeout).map_err(Failure::usage)?;
+    // Check the certificates here, or each replica would print the same error.
+    if let Some(directory) = &args.certs {
+        ReplicaCerts::load(directory)?;
+    }
+    let allowed_origins = args.allow_origin.iter().map(Origin::to_string);
     let options = LocalOptions {
         replicas: usize::from(args.replicas),
         base_port: Some(args.base_port),
@@ -163,14 +168,6 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         http_threads: args.http_threads.map(usize::from),
         retention: args.retention.into(),
         conditions,
-        ..LocalOptions::new(args::binary()?, data_dir)
-    };
-    // Check the certificates here, or each replica would print the same error.
-    if let Some(directory) = &args.certs {
-        ReplicaCerts::load(directory)?;
-    }
-    let allowed_origins = args.allow_origin.iter().map(Origin::to_string);
-    let extras = Extras {
         certs: args.certs.clone(),
         origins: page
             .iter()
@@ -183,16 +180,16 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         ]
         .concat(),
         needs_only_majority: true,
-        ..Extras::default()
+        ..LocalOptions::new(args::binary()?, data_dir)
     };
-    let speed = Speed::new(extras.arguments.clone(), timeout);
+    let speed = Speed::new(options.arguments.clone(), timeout);
     if !args.quiet && timeout.longest() > NOTICEABLE_TIMEOUT {
         say!("Waiting for the first election. With a timeout of {timeout}, it can take a while.");
     }
     let mut cluster = tokio::select! {
         // Dropping the unfinished start kills the replicas that it has started.
         () = interrupts.next() => return Ok(Exit::Done),
-        started = LocalCluster::start_with(options, extras) => started?,
+        started = LocalCluster::start(options) => started?,
     };
     let mut absent: BTreeMap<u64, String> = cluster.ended().into_iter().collect();
     for id in cluster.withheld_at_start() {

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use rustix::process::Signal;
-use telegraft_cluster::local::{Extras, LocalCluster, LocalError, LocalOptions};
+use telegraft_cluster::local::{LocalCluster, LocalError, LocalOptions};
 use tempfile::TempDir;
 
 use crate::chat::{Chat, Sent};
@@ -152,17 +152,11 @@ impl Stored {
         let text = format!("#!/bin/sh\n[ \"$3\" = 3 ] && {delay}\nexec '{BINARY}' \"$@\"\n");
         let binary = self.dir.path().join("slow");
         install(file(self.dir.path(), "slow.sh", &text), &binary);
-        let extras = Extras {
+        LocalCluster::start(LocalOptions {
+            binary,
             needs_only_majority: true,
-            ..Extras::default()
-        };
-        LocalCluster::start_with(
-            LocalOptions {
-                binary,
-                ..self.options()
-            },
-            extras,
-        )
+            ..self.options()
+        })
         .await
     }
 
@@ -463,11 +457,11 @@ async fn a_removed_founder_does_not_bootstrap_after_all_directories_were_lost() 
     }
     // The second start finds logs that list all founders.
     for _ in 0..2 {
-        let extras = Extras {
+        let options = LocalOptions {
             needs_only_majority: true,
-            ..Extras::default()
+            ..stored.options()
         };
-        let started = LocalCluster::start_with(stored.options(), extras).await;
+        let started = LocalCluster::start(options).await;
         let cluster = started.expect("it starts");
         cluster.kill_all().await.expect("they are killed");
         assert!(!stored.replica_dir(3).exists());

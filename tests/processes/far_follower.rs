@@ -3,7 +3,7 @@
 use std::net::TcpStream;
 use std::time::Duration;
 
-use telegraft_cluster::local::{Extras, LocalCluster};
+use telegraft_cluster::local::LocalCluster;
 use tempfile::TempDir;
 
 use crate::harness::{Cluster, options, slot, until};
@@ -45,13 +45,8 @@ async fn check_recovery(certs: Option<&str>) {
     let dir = TempDir::new().expect("a directory");
     let mut options = options(dir.path(), 3);
     options.conditions.network.round_trip = ROUND_TRIP;
-    let extras = Extras {
-        certs: certs.map(Into::into),
-        ..Extras::default()
-    };
-    let local = LocalCluster::start_with(options, extras)
-        .await
-        .expect("it starts");
+    options.certs = certs.map(Into::into);
+    let local = LocalCluster::start(options).await.expect("it starts");
     let mut cluster = Cluster { local, dir, slot };
     follower_recovers(&cluster, certs, "a cold start").await;
 

@@ -4,15 +4,13 @@ use std::cell::RefCell;
 use std::fs;
 use std::net::Ipv4Addr;
 use std::ops::ControlFlow;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use telegraft_cluster::local::{Links, LocalCluster, LocalOptions, MachineLock, Replica, System};
-use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::{Mailbox, Retention};
-use telegraft_cluster::testbed::conditions::Conditions;
+use telegraft_cluster::local::{LocalCluster, LocalOptions, MachineLock, Replica};
+use telegraft_cluster::node::Mailbox;
 use tempfile::TempDir;
 use tokio::net::TcpSocket;
 
@@ -233,21 +231,11 @@ impl Port {
 /// The options that all clusters here share.
 pub(crate) fn options(dir: &Path, replicas: usize) -> LocalOptions {
     LocalOptions {
-        binary: PathBuf::from(BINARY),
-        system: System::Telegraft,
         replicas,
-        data_dir: dir.to_owned(),
         base_port: Some(base_port()),
-        durability: Durability::Fsync,
         mailbox: Mailbox::Lanes,
         ready_timeout: TIMEOUT,
-        links: Links::Direct,
-        disk: None,
-        segment_bytes: None,
-        http_threads: None,
-        program: None,
-        conditions: Conditions::default(),
-        retention: Retention::default(),
+        ..LocalOptions::new(BINARY, dir)
     }
 }
 

@@ -176,7 +176,7 @@ impl NewCheckpoint {
     ///
     /// # Errors
     /// The system reported an error.
-    pub fn receive(
+    pub(crate) fn receive(
         disk: Arc<dyn Disk>,
         directory: &Path,
         at: (LogIndex, Term),
@@ -221,7 +221,7 @@ impl NewCheckpoint {
     ///
     /// # Errors
     /// The system reported an error.
-    pub fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
+    pub(crate) fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.file.write_at(self.length, bytes)?;
         self.length += bytes.len() as u64;
         if self.sync {
@@ -242,7 +242,7 @@ impl NewCheckpoint {
     }
 
     /// The length of the pieces so far, in bytes.
-    pub fn received(&self) -> u64 {
+    pub(crate) fn received(&self) -> u64 {
         self.length - HEADER_BYTES as u64
     }
 
@@ -250,7 +250,7 @@ impl NewCheckpoint {
     ///
     /// # Errors
     /// The checkpoint is damaged, or cannot be read.
-    pub fn verify(&self) -> Result<Checkpoint, CheckpointError> {
+    pub(crate) fn verify(&self) -> Result<Checkpoint, CheckpointError> {
         let path = self.directory.join(self.name);
         let read = Checkpoint::read_file(self.disk.as_ref(), path.clone())?;
         read.ok_or(CheckpointError::Damaged(path))
@@ -260,7 +260,7 @@ impl NewCheckpoint {
     ///
     /// # Errors
     /// The system reported an error. After a crash the directory has the old or the new checkpoint.
-    pub fn replace(self) -> io::Result<()> {
+    pub(crate) fn replace(self) -> io::Result<()> {
         let (from, to) = (self.directory.join(self.name), self.directory.join(FILE));
         self.disk.rename(&from, &to)?;
         if self.sync {
@@ -273,7 +273,7 @@ impl NewCheckpoint {
     ///
     /// # Errors
     /// The system reported an error.
-    pub fn remove(self) -> io::Result<()> {
+    pub(crate) fn remove(self) -> io::Result<()> {
         self.disk.remove(&self.directory.join(self.name))
     }
 
@@ -281,7 +281,7 @@ impl NewCheckpoint {
     ///
     /// # Errors
     /// The system reported an error.
-    pub fn discard(disk: &dyn Disk, directory: &Path) -> io::Result<()> {
+    pub(crate) fn discard(disk: &dyn Disk, directory: &Path) -> io::Result<()> {
         remove_if_there(disk, &directory.join(OWN))
     }
 
@@ -294,7 +294,7 @@ impl NewCheckpoint {
     ///
     /// # Errors
     /// The system reported an error.
-    pub fn discard_all(disk: &dyn Disk, directory: &Path) -> io::Result<()> {
+    pub(crate) fn discard_all(disk: &dyn Disk, directory: &Path) -> io::Result<()> {
         NewCheckpoint::discard(disk, directory)?;
         NewCheckpoint::discard_received(disk, directory)
     }
@@ -302,14 +302,14 @@ impl NewCheckpoint {
 
 /// This replica's checkpoint file, opened to be sent to another replica. It stays readable when a newer checkpoint replaces it.
 #[derive(Debug)]
-pub struct CheckpointFile {
+pub(crate) struct CheckpointFile {
     file: Box<dyn DiskFile>,
     /// The last entry in the state.
-    pub index: LogIndex,
+    pub(crate) index: LogIndex,
     /// The term of the checkpoint's last entry.
-    pub term: Term,
+    pub(crate) term: Term,
     /// The length of all pieces together, in bytes.
-    pub length: u64,
+    pub(crate) length: u64,
 }
 
 impl CheckpointFile {
@@ -317,7 +317,7 @@ impl CheckpointFile {
     ///
     /// # Errors
     /// The file is damaged, or the system reported an error.
-    pub fn open(disk: &dyn Disk, directory: &Path) -> io::Result<Option<Self>> {
+    pub(crate) fn open(disk: &dyn Disk, directory: &Path) -> io::Result<Option<Self>> {
         let file = match disk.open(&directory.join(FILE)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             file => file?,
@@ -338,7 +338,7 @@ impl CheckpointFile {
     ///
     /// # Errors
     /// The system reported an error.
-    pub fn read(&self, offset: u64, most: usize) -> io::Result<Bytes> {
+    pub(crate) fn read(&self, offset: u64, most: usize) -> io::Result<Bytes> {
         let left = usize::try_from(self.length.saturating_sub(offset)).unwrap_or(usize::MAX);
         let mut piece = vec![0; left.min(most)];
         self.file

@@ -149,7 +149,10 @@ impl Identity {
     ///
     /// # Errors
     /// The files cannot be read.
-    pub fn of_replica(disk: &dyn Disk, dir: &Path) -> Result<Option<Identity>, IdentityError> {
+    pub(crate) fn of_replica(
+        disk: &dyn Disk,
+        dir: &Path,
+    ) -> Result<Option<Identity>, IdentityError> {
         if !has_log(disk, dir)? {
             return Ok(None);
         }

@@ -166,7 +166,7 @@ impl LogReader {
     }
 
     /// The first index of a suffix of the log that takes at most `bytes`.
-    pub fn newest(&self, bytes: u64) -> Option<LogIndex> {
+    pub(crate) fn newest(&self, bytes: u64) -> Option<LogIndex> {
         self.shared.index().newest(bytes)
     }
 }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use std::{env, thread};
 
 use serde_json::Value;
-use telegraft_cluster::local::{Extras, FindDialer, free_addresses, with_ip};
+use telegraft_cluster::local::{FindDialer, LocalOptions, free_addresses, with_ip};
 use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
 use telegraft_formats::results::{BuildInfo, Probed};
 use telegraft_formats::systems::System;
@@ -320,20 +320,19 @@ impl Agent {
         spec.system = config.hosts.system(&reservation.system)?;
         let program = lock(&self.programs).get(&spec.system).cloned();
         let data_dir = self.workspace.path().join(&cluster_id);
-        let mut options = spec.options(&self.binary, program.as_deref(), &data_dir);
-        options.base_port = config.base_port;
         let kept_dir = self.workspace.kept_dir(&cluster_id);
-        let extras = Extras {
+        let options = LocalOptions {
+            base_port: config.base_port,
             address: config.address,
             public_address: config.public_address,
             cluster_id: Some(cluster_id),
-            ..spec.extras(config.certs.clone())
+            certs: spec.certs(config.certs.as_deref()),
+            ..spec.options(&self.binary, program.as_deref(), &data_dir)
         };
         let mut slot = lock(&self.host_replicas);
         let slot = slot.as_mut().ok_or("the agent has stopped")?;
         let host_replicas = HostReplicas::reserve(
             options,
-            extras,
             Arc::clone(&config.hosts),
             config.own_index,
             reservation.placement,

@@ -7,7 +7,7 @@ use std::{fs, io};
 
 use serde_json::Value;
 use telegraft_cluster::local::{
-    Extras, FindDialer, LocalCluster, LocalError, LocalOptions, Replica, with_ip,
+    FindDialer, LocalCluster, LocalError, LocalOptions, Replica, with_ip,
 };
 use telegraft_cluster::raft::NodeId;
 use tokio::runtime::Handle;
@@ -33,7 +33,6 @@ impl HostReplicas {
     /// Reserves the addresses of the replicas that `placement` puts on the host `own_index`.
     pub(super) fn reserve(
         options: LocalOptions,
-        extras: Extras,
         hosts: Arc<Hosts>,
         own_index: HostIndex,
         placement: Vec<HostIndex>,
@@ -46,15 +45,15 @@ impl HostReplicas {
         let data_dir = options.data_dir.clone();
         let addresses = Arc::new(OnceLock::new());
         let shared_addresses: Arc<OnceLock<Vec<IpAddr>>> = Arc::clone(&addresses);
-        let public_address = extras.public_address;
+        let public_address = options.public_address;
         let find: FindDialer = Arc::new(move |source, proxy| {
             let proxy = with_ip(proxy, public_address);
             let addresses = shared_addresses.get().map_or(&[][..], Vec::as_slice);
             find_dialer(&hosts, &placement, addresses, source, proxy)
         });
         Ok(HostReplicas {
-            own_address: extras.address,
-            local: Local::new(LocalCluster::reserve_part(options, extras, &ids, find)?),
+            own_address: options.address,
+            local: Local::new(LocalCluster::reserve_part(options, &ids, find)?),
             data_dir,
             kept_dir,
             addresses,

@@ -312,12 +312,9 @@ impl Machines {
                 new_nonce().map_err(|error| LocalError::Unavailable(error.to_string()))?;
             return cluster::start(Arc::clone(hosts), spec, cluster_id).await;
         }
-        let certs = self
-            .certs
-            .as_ref()
-            .map(|directory| directory.path().to_owned());
-        let options = spec.options(&self.binary, program, data_dir);
-        Ok(local::start(options, spec.extras(certs), spec.delay).await?)
+        let mut options = spec.options(&self.binary, program, data_dir);
+        options.certs = spec.certs(self.certs.as_ref().map(|directory| directory.path()));
+        Ok(local::start(options, spec.delay).await?)
     }
 
     /// Returns the most replicas that share one machine in a cluster of this size.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use telegraft_cluster::local::{
-    CpuLimiter, Extras, LinkCounts, LinkFault, LocalCluster, LocalError, LocalOptions, Replica,
+    CpuLimiter, LinkCounts, LinkFault, LocalCluster, LocalError, LocalOptions, Replica,
 };
 use telegraft_cluster::raft::NodeId;
 
@@ -19,7 +19,6 @@ use super::{Launcher, Launching, combine_faults, delay_links};
 /// When a replica cannot be started, or no leader serves in time.
 pub(crate) async fn start(
     options: LocalOptions,
-    extras: Extras,
     delay: LinkFault,
 ) -> Result<Box<Local>, LocalError> {
     let volatile_data_dir = if options.disk.is_some() {
@@ -30,7 +29,7 @@ pub(crate) async fn start(
     let mut local = Local {
         delay,
         volatile_data_dir,
-        ..Local::new(LocalCluster::start_with(options, extras).await?)
+        ..Local::new(LocalCluster::start(options).await?)
     };
     delay_links(&mut local, delay)?;
     Ok(Box::new(local))

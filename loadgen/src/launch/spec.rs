@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::local::{DiskLimit, Extras, LinkFault, Links, LocalOptions};
+use telegraft_cluster::local::{DiskLimit, LinkFault, Links, LocalOptions};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::{Mailbox, Retention, http_threads};
 use telegraft_cluster::testbed::conditions::Conditions;
@@ -21,7 +21,7 @@ const READY_TIMEOUT: Duration = Duration::from_secs(30);
 /// thread, requests queue in the sockets instead.
 const OVERLOAD_THREADS: usize = 4;
 
-/// The settings of a cluster. [`LocalOptions`] and [`Extras`] describe most of them.
+/// The settings of a cluster. [`LocalOptions`] describes most of them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Spec {
     /// An agent gets only the system's name, because a user's system cannot be deserialized.
@@ -53,7 +53,7 @@ pub(crate) struct Spec {
 
 impl Spec {
     /// Returns the options for running the replicas on one machine. `program` is the binary of a
-    /// system other than Telegraft, such as etcd.
+    /// system other than Telegraft, such as etcd. A caller that starts replicas adds [`Spec::certs`].
     pub(crate) fn options(
         &self,
         binary: &Path,
@@ -70,6 +70,12 @@ impl Spec {
             Some(cpus) => cpus.max(1.0) as usize - 1,
             None => usize::MAX,
         };
+        let placement =
+            Places::of(&self.extra_settings, self.replicas).expect("the suite has checked them");
+        let mut arguments = self.extra_settings.node_arguments();
+        if self.extra_settings.loss().is_some() {
+            arguments.push(format!("--loss-seed={}", self.loss_seed));
+        }
         let mut options = LocalOptions {
             replicas: self.replicas,
             durability: self.durability,
@@ -83,35 +89,22 @@ impl Spec {
             http_threads: self
                 .replicas_for_thread_count
                 .map(|replicas| http_threads(replicas).min(max_threads).max(min_threads)),
+            elects_early: self.elects_early,
+            byte_proxies: self.byte_proxies,
+            uneven: placement
+                .map(|placement| placement.uneven())
+                .unwrap_or_default(),
+            arguments,
             ..LocalOptions::new(binary, data_dir)
         };
         driver::of(self.system).configure(&mut options, program, &self.extra_settings);
         options
     }
 
-    /// Returns the options that [`LocalOptions`] lacks. `certs` is the directory of the job's
-    /// certificates.
-    pub(crate) fn extras(&self, certs: Option<PathBuf>) -> Extras {
-        assert!(
-            self.tls == Tls::Off || certs.is_some(),
-            "a job with TLS makes certificates"
-        );
-        let placement =
-            Places::of(&self.extra_settings, self.replicas).expect("the suite has checked them");
-        let mut arguments = self.extra_settings.node_arguments();
-        if self.extra_settings.loss().is_some() {
-            arguments.push(format!("--loss-seed={}", self.loss_seed));
-        }
-        Extras {
-            elects_early: self.elects_early,
-            byte_proxies: self.byte_proxies,
-            uneven: placement
-                .map(|placement| placement.uneven())
-                .unwrap_or_default(),
-            certs: if self.tls == Tls::On { certs } else { None },
-            arguments,
-            ..Extras::default()
-        }
+    /// Returns the directory of the replicas' certificates, given that of the job's.
+    pub(crate) fn certs(&self, job_certs: Option<&Path>) -> Option<PathBuf> {
+        let certs = || job_certs.expect("a job with TLS makes certificates");
+        (self.tls == Tls::On).then(|| certs().to_owned())
     }
 }
 

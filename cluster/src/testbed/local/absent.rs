@@ -1,4 +1,4 @@
-//! Restarts a cluster without the replicas that fail to start, for [`Extras::needs_only_majority`](super::Extras).
+//! Restarts a cluster without the replicas that fail to start, for [`LocalOptions::needs_only_majority`](super::LocalOptions).
 //!
 //! `restart/` has refused what the directories show, but a replica may find its corruption only later. ⚠ If the others are
 //! emptied replicas that have bootstrapped again, they would then serve an empty chat. So a majority of the voters must have
@@ -19,19 +19,16 @@ use crate::raft::NodeId;
 impl LocalCluster {
     /// The replicas that this start has found not to be members any more, as after
     /// `telegraft recover`.
-    #[doc(hidden)]
     pub fn retired_at_start(&self) -> &[NodeId] {
         &self.retired_at_start
     }
 
     /// The members that this start has left stopped, because they cannot use their directories.
-    #[doc(hidden)]
     pub fn withheld_at_start(&self) -> &[NodeId] {
         &self.withheld_at_start
     }
 
     /// The voters that never start, because an earlier cluster in this directory has removed them.
-    #[doc(hidden)]
     pub fn removed_voters_at_start(&self) -> &[NodeId] {
         &self.removed_voters_at_start
     }
@@ -50,7 +47,7 @@ impl LocalCluster {
         let Some((_, first_end)) = self.ended().into_iter().next() else {
             return Ok(());
         };
-        if !self.extras.needs_only_majority {
+        if !self.options.needs_only_majority {
             return Err(LocalError::NotServing(first_end));
         }
         let mut survivors = String::new();

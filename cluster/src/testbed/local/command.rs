@@ -49,7 +49,6 @@ pub(super) fn telegraft(binary: &Path, id: NodeId, network: Option<&Network>) ->
 pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
     let LocalCluster {
         options,
-        extras,
         known,
         members,
         ..
@@ -69,7 +68,7 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
                 .args(["node", "--id", &id.to_string()])
                 .args(["--listen", &listen])
                 .args(["--peer-listen", &member.reservation.peer_listen.to_string()]);
-            if extras.public_address.is_some() {
+            if options.public_address.is_some() {
                 command.args(["--advertise-url", &member.replica.url]);
             }
             if known.joined.contains_key(&id) {
@@ -95,7 +94,12 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
                     // `--bootstrap` only affects an empty directory. If a replica has lost its data, its peers refuse
                     // it.
                     .args(member.may_bootstrap.then_some("--bootstrap"))
-                    .args(extras.cluster_id.iter().flat_map(|id| ["--cluster-id", id]));
+                    .args(
+                        options
+                            .cluster_id
+                            .iter()
+                            .flat_map(|id| ["--cluster-id", id]),
+                    );
             }
             command
                 .args(["--durability", &options.durability.to_string()])
@@ -112,32 +116,32 @@ pub(super) fn command(cluster: &LocalCluster, member: &Member) -> Command {
                 }
             }
             command.args(
-                extras
+                options
                     .origins
                     .iter()
                     .flat_map(|origin| ["--allow-origin", origin]),
             );
             let mut conditions = options.conditions;
-            if let Some((_, time)) = extras.uneven.slow_disk.filter(|(slow, _)| *slow == id) {
+            if let Some((_, time)) = options.uneven.slow_disk.filter(|(slow, _)| *slow == id) {
                 conditions.sync_time = conditions.sync_time.max(time);
             }
             command.args(condition_arguments(&conditions));
             for (other, addresses) in (1..).zip(&known.founders) {
-                if let Some(time) = extras.uneven.round_trips.get(&(id, other)) {
+                if let Some(time) = options.uneven.round_trips.get(&(id, other)) {
                     // A follower forwards writes to the leader's address for clients.
                     let both = [addresses.peer_listen, addresses.listen];
                     command.args(both.map(|to| format!("--rtt-to={to}={}ns", time.as_nanos())));
                 }
             }
-            if extras.needs_only_majority {
+            if options.needs_only_majority {
                 // A restored replica does not know the ids that were used after its backup.
                 let used_ids = known.removed.iter().chain(&cluster.unused_ids);
                 command.args(used_ids.map(|id| format!("--used-id={id}")));
             }
-            command.args(&extras.arguments);
+            command.args(&options.arguments);
         }
     }
-    if let Some(directory) = &extras.certs {
+    if let Some(directory) = &options.certs {
         command.arg("--certs").arg(directory);
     } else if !member.reservation.listen.ip().is_loopback() {
         // Only this machine can reach its namespaces. Any other such address is one that the user has asked for.

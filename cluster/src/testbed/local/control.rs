@@ -32,7 +32,6 @@ impl LocalCluster {
     ///
     /// # Errors
     /// Those of [`kill`](Self::kill).
-    #[doc(hidden)]
     pub async fn kill_together(&mut self, ids: &[NodeId]) -> Result<(), LocalError> {
         let mut dying = Vec::new();
         for &id in ids {
@@ -66,9 +65,8 @@ impl LocalCluster {
     }
 
     /// Replaces the extra command-line arguments of the replicas that start from now on.
-    #[doc(hidden)]
     pub fn set_arguments(&mut self, arguments: Vec<String>) {
-        self.extras.arguments = arguments;
+        self.options.arguments = arguments;
     }
 
     /// Sends SIGTERM to a replica and waits until its process is gone. Another [`Program`](super::Program) has also

@@ -44,7 +44,6 @@ impl LocalCluster {
     }
 
     /// Returns the handle that holds back one connection of a link. Only proxies that pass bytes have one.
-    #[doc(hidden)]
     pub fn hold(&self, from: NodeId, to: NodeId) -> Option<watch::Sender<Hold>> {
         self.fault_links.as_ref()?.hold(from, to)
     }
@@ -78,7 +77,6 @@ impl LocalCluster {
     }
 
     /// The bytes that proxies which pass bytes have carried between replicas so far. It is 0 for all other links.
-    #[doc(hidden)]
     pub fn carried_bytes(&self) -> u64 {
         self.fault_links
             .as_ref()

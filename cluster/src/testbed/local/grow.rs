@@ -113,7 +113,7 @@ impl LocalCluster {
     }
 
     fn free_ports(&self) -> Result<PortPair, LocalError> {
-        let mut pairs = ports::take_pairs(self.extras.ip(), self.options.base_port, 1)?;
+        let mut pairs = ports::take_pairs(self.options.ip(), self.options.base_port, 1)?;
         Ok(pairs.pop().expect("one was asked for"))
     }
 
@@ -134,8 +134,7 @@ impl LocalCluster {
         self.known.removed.remove(&id);
         self.known.joined.insert(id, reservation.addresses());
         layout::store(&options.data_dir, &self.known)?;
-        self.members
-            .push(Member::new(options, &self.extras, id, reservation)?);
+        self.members.push(Member::new(options, id, reservation)?);
         let index = self.members.len() - 1;
         self.spawn(index)?;
         Ok(self.members[index].replica.clone())

@@ -58,7 +58,6 @@ impl LocalCluster {
     ///
     /// # Errors
     /// The system has no processor clock for a replica, or cannot start a thread.
-    #[doc(hidden)]
     pub fn limit_cpus(&self, cpus: f64, measured: Duration) -> io::Result<CpuLimiter> {
         let measured_s = measured.as_secs_f64();
         let period_s = measured_s / (measured_s / LONGEST_PERIOD_S.min(SLICE_S / cpus)).ceil();

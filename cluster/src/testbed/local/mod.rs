@@ -34,16 +34,13 @@ use tokio::task::JoinSet;
 pub use disks::{DiskLimit, can_mount};
 pub use error::LocalError;
 pub use grow::Followed;
-#[doc(hidden)]
 pub use limiter::CpuLimiter;
-#[doc(hidden)]
 pub use links::Hold;
 pub use links::{LinkCounts, LinkCut, LinkFault, Links};
 pub use lock::MachineLock;
 pub use namespaces::{ToolError, can_count_cuts, can_use_namespaces};
-pub use options::{Extras, LocalOptions, System, this_program};
+pub use options::{LocalOptions, System, this_program};
 pub use parent_death::end_with_launcher;
-#[doc(hidden)]
 pub use part::{FindDialer, FreeAddresses, free_addresses, with_ip};
 pub use program::{NotReady, Program, become_companion};
 
@@ -90,7 +87,6 @@ pub struct Replica {
 #[derive(Debug)]
 pub struct LocalCluster {
     options: LocalOptions,
-    extras: Extras,
     /// Declared first, so that the processes are dropped before their links and networks.
     members: Vec<Member>,
     fault_links: Option<FaultLinks>,
@@ -132,31 +128,19 @@ impl LocalCluster {
     /// leader serves in time.
     pub fn start(options: LocalOptions) -> BoxFuture<'static, Result<Self, LocalError>> {
         // A boxed future is compiled here, and not again in each crate that starts a cluster.
-        Box::pin(Self::start_replicas(options, Extras::default()))
+        Box::pin(Self::start_replicas(options))
     }
 
-    /// Like [`start`](Self::start), with more options.
-    ///
-    /// # Errors
-    /// Those of [`start`](Self::start).
-    #[doc(hidden)]
-    pub fn start_with(
-        options: LocalOptions,
-        extras: Extras,
-    ) -> BoxFuture<'static, Result<Self, LocalError>> {
-        Box::pin(Self::start_replicas(options, extras))
-    }
-
-    async fn start_replicas(options: LocalOptions, mut extras: Extras) -> Result<Self, LocalError> {
-        let elects_early = extras.elects_early
+    async fn start_replicas(options: LocalOptions) -> Result<Self, LocalError> {
+        let elects_early = options.elects_early
             && options.system == System::Telegraft
             && !options.data_dir.exists();
-        let options = options::absolute(options)?;
-        let assigned = reservation::assign(&options, &extras)?;
-        extras.needs_only_majority = assigned.plan.is_some();
+        let mut options = options::absolute(options)?;
+        let assigned = reservation::assign(&options)?;
+        options.needs_only_majority = assigned.plan.is_some();
         let is_corrected = assigned.is_corrected;
-        let mut cluster = LocalCluster::new(options, extras, assigned, Dialers::default())?;
-        if cluster.extras.needs_only_majority {
+        let mut cluster = LocalCluster::new(options, assigned, Dialers::default())?;
+        if cluster.options.needs_only_majority {
             cluster.warn_of_missing_segments();
         }
         cluster.spawn_all(elects_early)?;
@@ -171,7 +155,6 @@ impl LocalCluster {
     /// Starts the proxies, and no replica yet.
     fn new(
         options: LocalOptions,
-        extras: Extras,
         assigned: Assigned,
         dialers: Dialers,
     ) -> Result<Self, LocalError> {
@@ -198,7 +181,8 @@ impl LocalCluster {
                     .map(|(id, reservation)| reservation.route(*id));
                 let routes: Vec<_> = routes.collect();
                 let proxy =
-                    if extras.byte_proxies || extras.certs.is_some() || options.program.is_some() {
+                    if options.byte_proxies || options.certs.is_some() || options.program.is_some()
+                    {
                         Proxy::Bytes(Arc::new(dialers))
                     } else {
                         Proxy::Frames
@@ -218,13 +202,13 @@ impl LocalCluster {
         }
         let mut members = Vec::with_capacity(reservations.len());
         for (id, reservation) in reservations {
-            let mut member = Member::new(&options, &extras, id, reservation)?;
+            let mut member = Member::new(&options, id, reservation)?;
             member.was_member =
                 plan.logged_addresses.contains_key(&id) || plan.withheld.contains(&id);
             member.may_bootstrap = !is_planned || plan.bootstrapped.contains(&id);
             members.push(member);
         }
-        let certs = extras
+        let certs = options
             .certs
             .as_deref()
             .map(|directory| ClientCerts::load(directory, Right::Chat));
@@ -236,7 +220,6 @@ impl LocalCluster {
             ),
             known,
             options,
-            extras,
             members,
             fault_links,
             network,
@@ -290,14 +273,12 @@ impl LocalCluster {
     }
 
     /// The replicas that have ended without being stopped, with their exit status.
-    #[doc(hidden)]
     pub fn exits(&self) -> Vec<(NodeId, ExitStatus)> {
         let exit = |member: &Member| Some((member.replica.id, member.process.as_ref()?.exited()?));
         self.members.iter().filter_map(exit).collect()
     }
 
     /// The last lines that a replica has logged since its start; empty if it was stopped.
-    #[doc(hidden)]
     pub fn last_log_lines(&self, id: NodeId) -> String {
         let mut members = self.members.iter();
         let member = members.find(|member| member.replica.id == id);
@@ -306,7 +287,6 @@ impl LocalCluster {
     }
 
     /// The processor time of each replica since its last start, in seconds, by the id of its first process.
-    #[doc(hidden)]
     pub fn cpu_seconds(&self) -> Vec<(u32, f64)> {
         let processes = self.members.iter().filter_map(|it| it.process.as_ref());
         let groups = self.options.program.as_ref();
@@ -333,7 +313,6 @@ impl LocalCluster {
     ///
     /// # Errors
     /// If a process cannot be killed.
-    #[doc(hidden)]
     pub fn kill_all(self) -> BoxFuture<'static, Result<(), LocalError>> {
         Box::pin(self.stop_replicas(false))
     }
@@ -408,7 +387,7 @@ impl LocalCluster {
         member.replica.pid = process.pid();
         member.process = Some(process);
         // ⚠ The plan holds only for the first start. The replica may vote from now on.
-        member.may_bootstrap &= !self.extras.needs_only_majority;
+        member.may_bootstrap &= !self.options.needs_only_majority;
         Ok(())
     }
 }
@@ -416,7 +395,6 @@ impl LocalCluster {
 impl Member {
     fn new(
         options: &LocalOptions,
-        extras: &Extras,
         id: NodeId,
         reservation: Reservation,
     ) -> Result<Self, LocalError> {
@@ -425,8 +403,8 @@ impl Member {
         Ok(Member {
             replica: Replica {
                 id,
-                url: extras.url(with_ip(reservation.listen, extras.public_address)),
-                peer: with_ip(reservation.peer, extras.public_address).to_string(),
+                url: options.url(with_ip(reservation.listen, options.public_address)),
+                peer: with_ip(reservation.peer, options.public_address).to_string(),
                 pid: 0,
                 data_dir,
             },

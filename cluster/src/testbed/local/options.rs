@@ -59,38 +59,9 @@ pub struct LocalOptions {
     pub retention: Retention,
     /// The network and the disk that the replicas pretend to have.
     pub conditions: Conditions,
-    /// Another program that the processes run. Only `replicas`, `data_dir`, `base_port`, `ready_timeout` and `links`
-    /// apply to it.
+    /// Another program that the processes run. Only the options on the number of replicas, their directory, addresses
+    /// and links, and `ready_timeout` apply to it.
     pub program: Option<Arc<dyn Program>>,
-}
-
-impl LocalOptions {
-    /// Returns the options of three replicas that sync their writes, with defaults for everything else.
-    pub fn new(binary: impl Into<PathBuf>, data_dir: impl Into<PathBuf>) -> Self {
-        LocalOptions {
-            binary: binary.into(),
-            system: System::Telegraft,
-            replicas: 3,
-            data_dir: data_dir.into(),
-            base_port: None,
-            durability: Durability::Fsync,
-            mailbox: Mailbox::default(),
-            ready_timeout: Duration::from_secs(20),
-            links: Links::Direct,
-            disk: None,
-            segment_bytes: None,
-            http_threads: None,
-            retention: Retention::default(),
-            conditions: Conditions::default(),
-            program: None,
-        }
-    }
-}
-
-/// More options of a local cluster, for benchmarks.
-#[doc(hidden)]
-#[derive(Clone, Debug, Default)]
-pub struct Extras {
     /// If the data directory does not exist yet, replica 1 does not wait for an election timeout. The binary must be of this
     /// version.
     pub elects_early: bool,
@@ -116,7 +87,38 @@ pub struct Extras {
     pub needs_only_majority: bool,
 }
 
-impl Extras {
+impl LocalOptions {
+    /// Returns the options of three replicas that sync their writes, with defaults for everything else.
+    pub fn new(binary: impl Into<PathBuf>, data_dir: impl Into<PathBuf>) -> Self {
+        LocalOptions {
+            binary: binary.into(),
+            system: System::Telegraft,
+            replicas: 3,
+            data_dir: data_dir.into(),
+            base_port: None,
+            durability: Durability::Fsync,
+            mailbox: Mailbox::default(),
+            ready_timeout: Duration::from_secs(20),
+            links: Links::Direct,
+            disk: None,
+            segment_bytes: None,
+            http_threads: None,
+            retention: Retention::default(),
+            conditions: Conditions::default(),
+            program: None,
+            elects_early: false,
+            byte_proxies: false,
+            certs: None,
+            cluster_id: None,
+            address: None,
+            public_address: None,
+            origins: Vec::new(),
+            uneven: Uneven::default(),
+            arguments: Vec::new(),
+            needs_only_majority: false,
+        }
+    }
+
     pub(super) fn ip(&self) -> IpAddr {
         self.address.unwrap_or(LOOPBACK)
     }

@@ -7,9 +7,7 @@ use std::sync::Arc;
 use super::layout::Addresses;
 use super::links::{Dialers, FaultLinks};
 use super::ports::PortPair;
-use super::{
-    Extras, LocalCluster, LocalError, LocalOptions, Replica, System, options, ports, reservation,
-};
+use super::{LocalCluster, LocalError, LocalOptions, Replica, System, options, ports, reservation};
 use crate::raft::NodeId;
 
 /// Returns the replica that has dialed a proxy, from the source of the connection and the proxy's address. It may block.
@@ -44,7 +42,6 @@ pub fn free_addresses(
     Ok(pairs.into_iter().map(FreeAddresses).collect())
 }
 
-#[doc(hidden)]
 impl LocalCluster {
     /// Reserves the addresses of the replicas with these `ids`, and starts their proxies. `find_dialer` must know the replicas of
     /// all machines.
@@ -53,13 +50,12 @@ impl LocalCluster {
     /// If the data directory or the ports are not available.
     pub fn reserve_part(
         options: LocalOptions,
-        extras: Extras,
         ids: &[NodeId],
         find_dialer: FindDialer,
     ) -> Result<Self, LocalError> {
         let options = options::absolute(options)?;
-        let assigned = reservation::assign_at(&options, extras.ip(), ids)?;
-        LocalCluster::new(options, extras, assigned, Dialers::anywhere(find_dialer))
+        let assigned = reservation::assign_at(&options, options.ip(), ids)?;
+        LocalCluster::new(options, assigned, Dialers::anywhere(find_dialer))
     }
 
     /// Starts this machine's replicas of a new cluster of `all`. Does not wait until they serve.
@@ -80,7 +76,7 @@ impl LocalCluster {
             });
         }
         self.learn_of(all);
-        self.spawn_all(self.extras.elects_early && self.options.system == System::Telegraft)
+        self.spawn_all(self.options.elects_early && self.options.system == System::Telegraft)
     }
 
     /// Notes which replicas the whole cluster has now.

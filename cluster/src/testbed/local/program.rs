@@ -60,7 +60,7 @@ impl LocalCluster {
         member: &Member,
     ) -> io::Result<Command> {
         let replica = Replica {
-            url: self.extras.url(member.reservation.listen),
+            url: self.options.url(member.reservation.listen),
             peer: member.reservation.peer_listen.to_string(),
             ..member.replica.clone()
         };

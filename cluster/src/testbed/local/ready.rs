@@ -105,7 +105,7 @@ impl LocalCluster {
                     .iter()
                     .any(|(_, health)| matches!(health, Health::Not { .. }));
                 if all || since.elapsed() >= FOLLOWERS_TIMEOUT {
-                    if !self.extras.needs_only_majority || (all && self.exits().is_empty()) {
+                    if !self.options.needs_only_majority || (all && self.exits().is_empty()) {
                         return Ok(());
                     }
                     if let Some(leader) = self.leader_status().await {
@@ -137,7 +137,7 @@ impl LocalCluster {
         }
         // A follower serves only while it has a leader, and has applied what that has committed.
         let has_follower = states.any(|health| matches!(health, Health::Serves));
-        if !(has_follower && self.extras.needs_only_majority) {
+        if !(has_follower && self.options.needs_only_majority) {
             return false;
         }
         let leader = self.leader_status().await;

@@ -8,7 +8,7 @@ use super::links::Route;
 use super::namespaces::Network;
 use super::ports::{self, LOOPBACK, PEER_PORT_OFFSET, PortLease, PortPair};
 use super::restart::{self, Listing, Plan};
-use super::{Extras, Links, LocalError, LocalOptions, System};
+use super::{Links, LocalError, LocalOptions, System};
 use crate::raft::NodeId;
 
 /// The addresses of a replica. They are reserved as long as the cluster exists, even while the
@@ -67,7 +67,7 @@ pub(super) struct Assigned {
     pub(super) known: KnownReplicas,
     /// Whether `known` differs from the file.
     pub(super) is_corrected: bool,
-    /// Only a restart with [`Extras::needs_only_majority`] has a plan.
+    /// Only a restart with [`LocalOptions::needs_only_majority`] has a plan.
     pub(super) plan: Option<Plan>,
 }
 
@@ -87,7 +87,7 @@ impl Assigned {
 
 /// Finds addresses for all replicas: those that `cluster.json` records, or new ones, which it then
 /// records. With [`Links::Namespaces`], also creates the network.
-pub(super) fn assign(options: &LocalOptions, extras: &Extras) -> Result<Assigned, LocalError> {
+pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
     if options.program.is_some() {
         return Assigned::fresh(options, options.replicas);
     }
@@ -124,7 +124,7 @@ pub(super) fn assign(options: &LocalOptions, extras: &Extras) -> Result<Assigned
             layout::path(dir).display()
         )));
     }
-    if extras.needs_only_majority
+    if options.needs_only_majority
         && let Some(assigned) = assign_by_plan(options, known.as_ref())?
     {
         return Ok(assigned);

@@ -24,7 +24,7 @@ use std::{fs, io};
 use cluster::{Cluster, STATUS_TRIES};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::local::{
-    Extras, LinkFault, Links, LocalError, LocalOptions, NotReady, Program, Replica,
+    LinkFault, Links, LocalError, LocalOptions, NotReady, Program, Replica,
 };
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::systems::SystemFile;
@@ -219,7 +219,7 @@ async fn check_once(
         program: Some(Arc::new(ProgramWithoutReadyCheck(file))),
         ..LocalOptions::new(binary, directory.path())
     };
-    let launcher = local::start(options, Extras::default(), LinkFault::default()).await?;
+    let launcher = local::start(options, LinkFault::default()).await?;
     let mut carried_at_start = 0;
     let checked = async {
         let mut cluster = Cluster::wait_for(&launcher).await?;

@@ -13,7 +13,6 @@ use tokio::time::timeout;
 const LAST_ANSWER: Duration = Duration::from_secs(1);
 
 /// The steps of holding a connection. The proxy goes from `Wanted` to `Holding`, and its user takes the other steps.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Hold {
     /// The next connection that carries bytes along the link is to be held.

@@ -1,5 +1,5 @@
 //! Decides what `telegraft cluster` starts in a data directory, for
-//! [`Extras::needs_only_majority`](super::Extras).
+//! [`LocalOptions::needs_only_majority`](super::LocalOptions).
 //!
 //! 1. The decision comes before any write, so a refused start changes nothing.
 //! 2. A start serves one cluster, and names each directory that it does not use. ⚠ It never

@@ -93,7 +93,7 @@ impl<'a> SituationRunner<'a> {
             ..Spec::default()
         };
         let options = spec.options(&job.binary, None, data);
-        let cluster = LocalCluster::start_with(options, spec.extras(None)).await?;
+        let cluster = LocalCluster::start(options).await?;
         let journal = Journal::create(history, None, Stop::default());
         let journal = Arc::new(journal.map_err(ResultsError::io("write", history))?);
         let urls: Vec<String> = cluster
