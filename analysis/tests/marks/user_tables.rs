@@ -53,12 +53,12 @@ fn saved_plot(query: &Query) -> String {
 }
 
 #[test]
-fn an_error_fraction_keeps_its_released_key() {
+fn an_error_fraction_has_the_key_of_an_outcome() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("mine.csv");
     write_runs(&path, "error_fraction", "0 0.004 0.23");
     let rows = table(&query(&path), "", "", "error_fraction");
-    assert_eq!(rows[2]["other_error_fraction"], 0.23);
+    assert_eq!(rows[2]["outcome_error_fraction"], 0.23);
 }
 
 #[test]

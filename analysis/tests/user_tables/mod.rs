@@ -85,12 +85,12 @@ fn the_advice_on_a_trial_column_precedes_the_table() {
 }
 
 #[test]
-fn a_table_has_the_p50_under_the_key_of_its_column_too() {
+fn the_name_of_its_column_selects_the_p50() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("stats.csv");
     fs::write(&path, "median,50%\n118.5ms,120ms\n").unwrap();
-    for metric in ["", "50%", "50%-p50", "p50_50%_ms"] {
-        assert_eq!(table(&query(&path), "", "", metric)[0]["p50_50%_ms"], 120);
+    for metric in ["", "50%", "p50", "p50_ms"] {
+        assert_eq!(table(&query(&path), "", "", metric)[0]["p50_ms"], 120);
     }
 }
 

@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::Path;
 
-use telegraft_analysis::report::ForeignReport;
 use telegraft_analysis::report::query::Query;
 use telegraft_formats::settings::sites::Form;
 use telegraft_formats::settings::{Kind, Setting, Topic, Value};
@@ -117,18 +116,6 @@ fn a_number_has_its_setting_unless_the_command_asks_for_the_file() {
         table(&query, "file_number", "", "mean")[1]["label_file_number"],
         3
     );
-}
-
-#[test]
-fn programs_get_a_claimed_number_under_both_keys() {
-    let dir = tempfile::tempdir().unwrap();
-    let query = write_samples(dir.path(), &[Setting::Batch]);
-    assert_eq!(table(&query, "", "", "mean")[1]["label_file_number"], 3);
-
-    let report = ForeignReport::of_tables(&query.paths, &query.choices.unwrap()).unwrap();
-    let json: serde_json::Value = serde_json::from_str(&report.json()).unwrap();
-    let row = &json["tables"]["summary"]["rows"][1];
-    assert_eq!([&row["label_batch"], &row["label_file_number"]], ["3", "3"]);
 }
 
 fn write_named(dir: &Path, names: [&str; 2]) -> Query {

@@ -313,10 +313,9 @@ fn a_malformed_latency_with_digits_is_an_input_error() {
 }
 
 #[test]
-fn p50_prefers_the_percentile_column_which_keeps_its_own_key_too() {
+fn p50_prefers_the_percentile_column() {
     let json = default_report("median_ms,50% (ms)\n118.5,120\n");
     assert_eq!(column(&json, "p50_ms"), "120");
-    assert_eq!(column(&json, "p50_50%_(ms)_ms"), "120");
 }
 
 #[test]

@@ -27,16 +27,6 @@ pub(crate) trait Dataset {
     /// rare percentile.
     fn metric(&self, name: &str) -> Option<MetricInfo>;
 
-    /// Returns a metric under its second key, if CSV and JSON have one.
-    fn alias(&self, _metric: &MetricInfo) -> Option<MetricInfo> {
-        None
-    }
-
-    /// Returns the dimensions that CSV and JSON have as second keys of others.
-    fn dimension_aliases(&self) -> Vec<Dimension> {
-        Vec::new()
-    }
-
     /// Names the dimension that restricts the metrics, such as `role`, if the query uses one.
     fn metrics_limited_by(&self) -> Option<&'static str> {
         None

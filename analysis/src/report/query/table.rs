@@ -2,7 +2,7 @@
 
 use super::QueryError;
 use super::dataset::{
-    Dimension, Flag, MetricInfo, MetricKind, Reading, Row, SetUp, label, partition, same_name,
+    Dimension, Flag, MetricInfo, MetricKind, Reading, Row, SetUp, label, partition,
 };
 use super::notes;
 use super::renames::{Rename, Renames};
@@ -241,8 +241,7 @@ pub(super) fn build(
     for dimension in row_dimensions {
         builder.add_setting(dimension, &lines);
     }
-    let aliases = builder.aliases(&metrics, &layout.metrics);
-    for metric in metrics.iter().chain(&aliases) {
+    for metric in &metrics {
         for column_rows in partition(&selection.rows, column_dimensions) {
             let row_in_column =
                 |line: &Vec<Row>| line.iter().copied().find(|row| column_rows.contains(row));
@@ -265,7 +264,6 @@ pub(super) fn build(
             );
         }
     }
-    builder.add_setting_aliases(&lines);
     Ok(builder.finish())
 }
 
@@ -354,21 +352,6 @@ impl Builder<'_> {
         self.push(column, cells);
     }
 
-    /// Adds the second keys of settings for programs, if each line has one value.
-    fn add_setting_aliases(&mut self, lines: &[Vec<Row>]) {
-        if !self.is_machine_readable() {
-            return;
-        }
-        for alias in self.selection.dataset.dimension_aliases() {
-            if lines
-                .iter()
-                .all(|line| partition(line, &[&alias]).len() == 1)
-            {
-                self.add_setting(&alias, lines);
-            }
-        }
-    }
-
     /// Whether a setting's cell is formatted as a number. A user's label such as 2024 or 0.50 stays
     /// as typed, unless programs could not parse it.
     fn is_number_cell(&self, number: Number, dimension: &Dimension, row: Row) -> bool {
@@ -384,20 +367,6 @@ impl Builder<'_> {
 
     fn is_machine_readable(&self) -> bool {
         self.format.is_machine_readable()
-    }
-
-    /// Returns the metrics that programs also get under a second key: those that the user has not
-    /// `asked` for by their main name.
-    fn aliases(&self, metrics: &[MetricInfo], asked: &[String]) -> Vec<MetricInfo> {
-        if !self.is_machine_readable() {
-            return Vec::new();
-        }
-        metrics
-            .iter()
-            .filter(|metric| !asked.iter().any(|name| same_name(name, &metric.name)))
-            .filter_map(|metric| self.selection.dataset.alias(metric))
-            .filter(|alias| metrics.iter().all(|metric| metric.key != alias.key))
-            .collect()
     }
 
     /// Adds the values of `rows`, one for each line, and their ratios.

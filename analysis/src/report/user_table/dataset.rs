@@ -34,8 +34,6 @@ const MAXIMUM: Percentile = Percentile::per_mille(1000);
 pub(crate) struct UserDataset<'t> {
     table: &'t RunTable,
     measures: Vec<(MetricInfo, Measure<'t>)>,
-    /// Some of the measures again, under their second names.
-    aliases: Vec<(MetricInfo, Measure<'t>)>,
     /// One for each row.
     error_marks: Vec<Option<Distortion>>,
 }
@@ -49,11 +47,6 @@ impl<'t> UserDataset<'t> {
         UserDataset {
             table,
             error_marks: error_marks::distortions(table),
-            aliases: measures(table)
-                .iter()
-                .filter_map(Measure::alias)
-                .map(|alias| (measure_info(&alias), alias))
-                .collect(),
             measures: all
                 .map(|measure| (measure_info(&measure), measure))
                 .collect(),
@@ -64,7 +57,6 @@ impl<'t> UserDataset<'t> {
         let (_, measure) = self
             .measures
             .iter()
-            .chain(&self.aliases)
             .find(|(info, _)| info.key == metric.key)?;
         Some(measure)
     }
@@ -250,11 +242,6 @@ impl Dataset for UserDataset<'_> {
         settings.map(|column| self.dimension(column)).collect()
     }
 
-    fn dimension_aliases(&self) -> Vec<Dimension> {
-        let labels = self.table.label_aliases.iter();
-        labels.map(|label| self.dimension(label)).collect()
-    }
-
     fn metrics(&self) -> Vec<MetricInfo> {
         let mut metrics: Vec<_> = self.measures.iter().map(|(info, _)| info.clone()).collect();
         metrics.extend(
@@ -279,13 +266,9 @@ impl Dataset for UserDataset<'_> {
         let in_column = self.measures.iter().find(|(info, measure)| {
             same_name(&info.name, name) || same_name(&measure.column.name, name)
         });
-        let by_alias = self
-            .aliases
-            .iter()
-            .find(|(info, _)| same_name(&info.name, name));
-        let mut all = self.measures.iter().chain(&self.aliases);
+        let mut all = self.measures.iter();
         let by_key = all.find(|(info, _)| same_name(&info.key, name));
-        if let Some((info, _)) = in_column.or(by_alias).or(by_key) {
+        if let Some((info, _)) = in_column.or(by_key) {
             return Some(info.clone());
         }
         self.table.requests.as_ref()?;
@@ -300,10 +283,6 @@ impl Dataset for UserDataset<'_> {
         self.metrics()
             .into_iter()
             .find(|info| same_name(&info.name, name) || same_name(&info.key, name))
-    }
-
-    fn alias(&self, metric: &MetricInfo) -> Option<MetricInfo> {
-        Some(measure_info(&self.measure(metric)?.alias()?))
     }
 
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {

@@ -105,11 +105,10 @@ pub(super) fn plain_units(symbol: &'static str) -> Units {
     Units::only(Unit::new(symbol, "", 1.0))
 }
 
-/// Returns the errors and successes, except those among the [`other_measures`].
+/// Returns the errors and successes.
 pub(super) fn outcome_measures(table: &RunTable) -> Vec<Measure<'_>> {
     let outcomes = columns(table, Meaning::is_outcome).into_iter();
     outcomes
-        .filter(|column| !column.is_listed_as_other_metric())
         .map(|column| measure_from_header(column, "outcome"))
         .collect()
 }
@@ -119,7 +118,7 @@ pub(super) fn other_measures(table: &RunTable) -> Vec<Measure<'_>> {
     let others = table
         .columns
         .iter()
-        .filter(|column| column.is_other_metric() || column.is_listed_as_other_metric());
+        .filter(|column| column.is_other_metric());
     others
         .map(|column| measure_from_header(column, "other"))
         .collect()
@@ -145,18 +144,6 @@ impl Measure<'_> {
     /// Returns the name that selects this metric in a command.
     pub(super) fn argument(&self, view: &View<'_>) -> String {
         view.metric_argument(&self.name, &self.units.key(&self.key_stem))
-    }
-
-    /// Returns the metric under its second name, if it has one.
-    pub(super) fn alias(&self) -> Option<Self> {
-        let statistic = self.column.meaning.to_string();
-        let series = self.column.series_alias.as_ref()?;
-        let MetricNames { name, key_stem } = latency_names(series, &statistic, &statistic);
-        Some(Measure {
-            name,
-            key_stem,
-            ..*self
-        })
     }
 
     /// Returns the name with the unit.

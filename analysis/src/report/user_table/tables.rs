@@ -77,9 +77,6 @@ pub(super) fn results(table: &RunTable, view: &View<'_>, measures: &[Measure<'_>
         other_metrics.add_means(&others);
         tables.push(other_metrics.finish());
     }
-    for alias in measures.iter().filter_map(Measure::alias) {
-        summary.add_alias(&alias);
-    }
     tables.insert(0, summary.finish());
     tables
 }
@@ -197,21 +194,12 @@ impl<'t> Builder<'t> {
             .columns(&measure.key_stem, &measure.name, None);
         columns[1].page_only = show_interval == ShowInterval::OnPageOnly;
         let position = self.table.columns.len();
-        self.add_estimate_columns(measure, columns);
-        self.mark(position);
-        self.metrics.push(measure.argument(self.view));
-    }
-
-    fn add_alias(&mut self, alias: &Measure<'_>) {
-        let columns = alias.units.columns(&alias.key_stem, &alias.name, None);
-        self.add_estimate_columns(alias, columns.into_iter().map(Column::data_only).collect());
-    }
-
-    fn add_estimate_columns(&mut self, measure: &Measure<'_>, columns: Vec<Column>) {
         self.table.columns.extend(columns);
         for (line, rows) in zip(&mut self.table.rows, &self.source.configurations) {
             line.extend(measure.units.cells(measure.estimate(rows)));
         }
+        self.mark(position);
+        self.metrics.push(measure.argument(self.view));
     }
 
     fn add_means(&mut self, measures: &[Measure<'_>]) {
@@ -239,11 +227,6 @@ impl<'t> Builder<'t> {
     }
 
     fn finish(mut self) -> Table {
-        for label in &self.source.label_aliases {
-            let name = setting_name(label);
-            let column = Column::owned_text(format!("label_{name}"), name).data_only();
-            self.add(column, |rows| Cell::text(&label.texts[rows[0]]));
-        }
         self.table.command = command(self.view, self.metrics);
         self.table.without_empty_columns()
     }

@@ -50,8 +50,6 @@ pub struct Column {
     pub basis: Basis,
     /// The words that distinguish metrics with one meaning, such as `read`. May be empty.
     pub series: String,
-    /// A second series, under which programs find the same values.
-    pub series_alias: Option<String>,
     /// The text of each row.
     pub texts: Vec<String>,
     /// The numeric value of each cell, if any. Latencies are in milliseconds.
@@ -85,7 +83,6 @@ impl Column {
             meaning: Meaning::Ignore,
             basis: Basis::ByName,
             series: String::new(),
-            series_alias: None,
             texts: Vec::new(),
             numbers: Vec::new(),
             lines: Vec::new(),
@@ -111,7 +108,6 @@ impl Column {
         Column {
             name: self.name.clone(),
             series: self.series.clone(),
-            series_alias: self.series_alias.clone(),
             texts: pick(&self.texts, rows),
             numbers: pick(&self.numbers, rows),
             lines: pick(&self.lines, rows),
@@ -261,15 +257,6 @@ impl Column {
         let is_unassigned =
             self.meaning == Meaning::Ignore && self.basis == Basis::ByName && !self.is_partial;
         is_unassigned && self.varies() && !self.has_text() && !is_index && !is_timestamp
-    }
-
-    /// Whether a column of errors has the key and the position of an unknown metric in a report.
-    /// ⚠ Up to version 0.1.6, `error_fraction` and its like were unknown, and scripts use those keys.
-    pub fn is_listed_as_other_metric(&self) -> bool {
-        self.meaning == Meaning::Errors
-            && self.basis == Basis::ByName
-            && self.varies()
-            && self.words().is_failure_share()
     }
 
     /// Whether no number has a fraction.

@@ -104,11 +104,11 @@ impl<'r> Row<'r> {
     }
 }
 
-/// Reads the headers. Returns the files, the columns that any of them has, and what the paths say.
+/// Reads the headers. Returns the files, and the columns that any of them or their paths have.
 pub(super) fn open<'a>(
     paths: &'a [PathBuf],
     choices: &'a Choices,
-) -> Result<(Vec<Source<'a>>, Vec<Column>, paths::PathColumns), Refusal> {
+) -> Result<(Vec<Source<'a>>, Vec<Column>), Refusal> {
     let mut sources = Vec::new();
     let mut columns = Vec::new();
     let mut seen = HashSet::new();
@@ -174,28 +174,27 @@ pub(super) fn open<'a>(
                 .any(|column| paths::answers_to(&column.name, name))
         })
         .collect();
-    let mut from_paths = paths::read(paths, &wanted);
+    let from_paths = paths::read(paths, &wanted);
     for (at, source) in sources.iter_mut().enumerate() {
         let in_files = (0..columns.len()).map(|column| {
             let index = source.positions.iter().position(|other| *other == column);
             index.map_or(Origin::Fixed(String::new()), Origin::Field)
         });
         let in_path = from_paths
-            .columns
             .iter()
             .map(|column| Origin::Fixed(column.values[at].clone()));
         source.origins = in_files.chain(in_path).collect();
     }
-    for paths::PathColumn { name, .. } in &mut from_paths.columns {
-        while position_of(&columns, name).is_some() {
+    for paths::PathColumn { mut name, .. } in from_paths {
+        while position_of(&columns, &name).is_some() {
             name.insert_str(0, PATH_PREFIX);
         }
         columns.push(Column {
             is_from_path: true,
-            ..Column::new(name.clone())
+            ..Column::new(name)
         });
     }
-    Ok((sources, columns, from_paths))
+    Ok((sources, columns))
 }
 
 /// Opens a file, and moves `line` to its header.

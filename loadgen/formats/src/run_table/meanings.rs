@@ -257,12 +257,10 @@ fn ignore_false_latencies(columns: &mut [Column]) {
 }
 
 /// Metrics that would have the same name in the report keep their own names. Of `median` and
-/// `50%`, which a tool may round differently, the percentile remains the p50, and its own name
-/// is an alias.
+/// `50%`, which a tool may round differently, the percentile remains the p50.
 fn name_series(columns: &mut [Column]) {
     let is_percentile = |column: &Column| column.words().percentile().is_some();
     let mut renamed = Vec::new();
-    let mut aliased = Vec::new();
     for (at, column) in columns.iter().enumerate() {
         let rivals: Vec<&Column> = columns
             .iter()
@@ -272,20 +270,15 @@ fn name_series(columns: &mut [Column]) {
         if rivals.is_empty() || !column.meaning.is_rate_or_latency() {
             continue;
         }
-        if column.meaning == Meaning::P50
+        let is_main_p50 = column.meaning == Meaning::P50
             && is_percentile(column)
-            && !rivals.into_iter().any(is_percentile)
-        {
-            aliased.push(at);
-        } else {
+            && !rivals.into_iter().any(is_percentile);
+        if !is_main_p50 {
             renamed.push(at);
         }
     }
     for at in renamed {
         columns[at].series = normal_name(&columns[at].name);
-    }
-    for at in aliased {
-        columns[at].series_alias = Some(normal_name(&columns[at].name));
     }
 }
 

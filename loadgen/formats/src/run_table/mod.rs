@@ -3,7 +3,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `files.rs`, `paths.rs`, `path_fields.rs`, `path_aliases.rs`, `run_names.rs` | the rows of the files, and the labels in their paths |
+//! | `files.rs`, `paths.rs`, `path_fields.rs`, `run_names.rs` | the rows of the files, and the labels in their paths |
 //! | `survey.rs`, `request_labels.rs`, `requests.rs`, `latencies.rs` | request logs, step by step |
 //! | `outcome_cells.rs`, `outcome_columns.rs`, `failures.rs`, `outcome_labels.rs` | which requests failed, step by step |
 //! | `status_conflicts.rs` | successes with the HTTP status of an error |
@@ -42,7 +42,6 @@ mod names;
 mod outcome_cells;
 mod outcome_columns;
 mod outcome_labels;
-mod path_aliases;
 mod path_fields;
 mod paths;
 mod pooling;
@@ -99,8 +98,6 @@ const MAX_TRIALS: usize = 30;
 pub struct RunTable {
     /// The columns, in the order of the file.
     pub columns: Vec<Column>,
-    /// Labels that only CSV and JSON show, such as `file_number` beside `batch`.
-    pub label_aliases: Vec<Column>,
     /// The indexes of the rows of each configuration.
     pub configurations: Vec<Vec<usize>>,
     /// The lines without data.
@@ -117,12 +114,12 @@ impl RunTable {
     /// # Errors
     /// A column or a cell is ambiguous, or the rows are not runs.
     pub fn read(paths: &[PathBuf], choices: &Choices) -> Result<RunTable, TableError> {
-        let (sources, columns, from_paths) = files::open(paths, choices)?;
+        let (sources, columns) = files::open(paths, choices)?;
         let is_jmeter_log = jmeter::is_log(&sources, &columns, choices);
-        let mut table = match choices.each_row {
+        let table = match choices.each_row {
             None | Some(RowKind::Request) if is_jmeter_log => {
                 let choices = jmeter::with_defaults(choices, &columns);
-                let (sources, columns, _) = files::open(paths, &choices)?;
+                let (sources, columns) = files::open(paths, &choices)?;
                 requests::read(&sources, &columns, &choices)?
             }
             Some(RowKind::Request) => requests::read(&sources, &columns, choices)?,
@@ -134,7 +131,6 @@ impl RunTable {
                 }
             }
         };
-        table.label_aliases = path_aliases::labels(&from_paths, &table.columns);
         Ok(table)
     }
 
@@ -177,7 +173,6 @@ impl RunTable {
         }
         Ok(RunTable {
             columns,
-            label_aliases: Vec::new(),
             configurations,
             skipped,
             requests,
@@ -198,11 +193,6 @@ impl RunTable {
         RunTable {
             configurations: groups_by(&columns, Meaning::is_setting),
             columns,
-            label_aliases: self
-                .label_aliases
-                .iter()
-                .map(|label| label.select(&rows))
-                .collect(),
             skipped: self.skipped.clone(),
             requests: self.requests.clone().map(|requests| Requests {
                 rows: pick(&requests.rows, &rows),

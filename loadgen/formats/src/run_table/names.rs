@@ -251,7 +251,7 @@ impl Words {
     }
 
     /// Whether the whole name is one of the `FAILURE_SHARES`.
-    pub(super) fn is_failure_share(&self) -> bool {
+    fn is_failure_share(&self) -> bool {
         list_contains(FAILURE_SHARES, &self.0.join("_"))
     }
 

@@ -33,16 +33,9 @@ impl PathColumn {
     }
 }
 
-/// What the paths say.
-pub(super) struct PathColumns {
-    /// The columns in which the paths differ. No two paths get the same values.
-    pub(super) columns: Vec<PathColumn>,
-    /// The columns that the paths would also have if no setting of `bench` claimed its number.
-    pub(super) aliases: Vec<PathColumn>,
-}
-
-/// Reads the paths. `wanted` has the names that the command uses, and that no header has.
-pub(super) fn read(paths: &[PathBuf], wanted: &[&str]) -> PathColumns {
+/// Returns the columns in which the paths differ. No two paths get the same values. `wanted` has
+/// the names that the command uses, and that no header has.
+pub(super) fn read(paths: &[PathBuf], wanted: &[&str]) -> Vec<PathColumn> {
     let unclaimed = or_full_paths(differences(paths, false), paths);
     let claimed = or_full_paths(with_bench_settings(paths, wanted), paths);
     let wants_claim = wanted
@@ -51,15 +44,11 @@ pub(super) fn read(paths: &[PathBuf], wanted: &[&str]) -> PathColumns {
     let wants_file = wanted
         .iter()
         .any(|name| column_name(name).starts_with(FILE_COLUMN));
-    let (columns, mut aliases) = if wants_claim {
-        (claimed, Vec::new())
-    } else if wants_file {
-        (unclaimed, Vec::new())
+    if wants_file && !wants_claim {
+        unclaimed
     } else {
-        (claimed, unclaimed)
-    };
-    aliases.retain(|alias| !has(&columns, &alias.name));
-    PathColumns { columns, aliases }
+        claimed
+    }
 }
 
 fn has(columns: &[PathColumn], wanted: &str) -> bool {
@@ -354,7 +343,7 @@ mod tests {
             ("a.csv a.tsv", "file=a.csv,a.tsv"),
         ] {
             let paths: Vec<PathBuf> = paths.split(' ').map(PathBuf::from).collect();
-            let found = read(&paths, &[]).columns.into_iter();
+            let found = read(&paths, &[]).into_iter();
             let found: Vec<_> = found
                 .map(|column| format!("{}={}", column.name, column.values.join(",")))
                 .collect();

@@ -78,7 +78,6 @@ impl RunTable {
         }
         let first_rows: Vec<usize> = parts.iter().map(|rows| rows[0]).collect();
         let mut table = self.select(&first_rows);
-        table.label_aliases.clear();
         table.requests.as_mut()?.rows = parts
             .iter()
             .map(|rows| RowCounts::total(rows.iter().map(|row| &requests.rows[*row])))
