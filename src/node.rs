@@ -6,10 +6,12 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use telegraft_cluster::env::Env;
-use telegraft_cluster::http::Origin;
-use telegraft_cluster::http::api::FullStatus;
+use telegraft_cluster::http::{Access, NodeStatus, Origin};
 use telegraft_cluster::log::{Durability, LogError};
-use telegraft_cluster::node::{self, Mailbox, NodeError, NodeOptions, RunBuilder, StartOptions};
+use telegraft_cluster::node::{
+    self, Advertise, Bounds, Limits, Loss, Mailbox, NodeError, RunOptions, Settings, Timing,
+};
+use telegraft_cluster::raft::Configuration;
 use telegraft_cluster::testbed::conditions::Conditions;
 use telegraft_cluster::tls::{ReplicaCerts, Right};
 use telegraft_formats::settings::Setting;
@@ -185,7 +187,6 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         runtime::exit_with_parent()?;
     }
     check_urls_in_peers(&args)?;
-    let origins = args.allow_origin.clone();
     let certs = args.certs.as_deref().map(ReplicaCerts::load).transpose()?;
     args.join = certs::targets(args.join, args.certs.as_deref(), Right::Chat)?;
     let threads = args.http_threads.map(usize::from);
@@ -194,44 +195,38 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     let round_trips = args.rtt_to.iter().cloned().collect();
     let conditions = Conditions::from(&args.conditions);
     let timing = args.timing.checked(&conditions)?;
-    conditions.apply_with(round_trips, &mut env);
+    conditions.apply(round_trips, &mut env);
     let runtime = runtime::node()?;
     let joined = if args.join.is_empty() {
         None
     } else {
         Some(runtime.block_on(join(&args))?)
     };
-    let retention = args.retention.into();
-    let joins = joined.is_some();
-    let loss = args.conditions.extra_settings().loss().unwrap_or(0.0);
-    let start_options = StartOptions::default()
-        .loss(loss, args.loss_seed.unwrap_or(env.seed))
-        .batch(args.batch)
-        .mailbox_size(args.mailbox_size)
-        .leads_first(args.lead_first)
-        .used_ids(args.used_id.clone())
-        .timing(timing);
-    let mut options = args.options()?;
+    let options = RunOptions {
+        listen: args.listen,
+        peer_listen: args.peer_listen,
+        access: Access {
+            origins: args.allow_origin.clone(),
+            certs,
+        },
+        insecure: args.insecure,
+        joins: joined.is_some(),
+        cluster_id_is_default: joined.is_none() && args.cluster_id.is_none(),
+        http_runtime: http_runtime
+            .as_ref()
+            .map(|runtime| runtime.handle().clone()),
+    };
+    let mut settings = args.settings(timing, env.seed)?;
     if let Some(joined) = joined {
-        options.cluster_id = Some(joined.cluster_id);
-        options.bootstrap = joined.is_new;
-        options.peers = joined.members;
+        settings.cluster_id = joined.cluster_id;
+        settings.bootstrap = joined.is_new;
+        settings.members.voters = joined.members;
     }
-    let id = options.id;
-    let mut replica = RunBuilder::new(options)
-        .env(env)
-        .retention(retention)
-        .joins(joins)
-        .start_options(start_options)
-        .allow_origins(origins)
-        .certs(certs);
-    if let Some(http_runtime) = &http_runtime {
-        replica = replica.http_runtime(http_runtime.handle().clone());
-    }
+    let id = settings.id;
     let ended = runtime.block_on(async {
         let mut interrupts = Interrupts::catch()?;
-        let shutdown = async move { interrupts.next().await };
-        replica.run(shutdown).await.map_err(|error| match error {
+        let shutdown = Box::pin(async move { interrupts.next().await });
+        node::run(env, settings, options, shutdown).await.map_err(|error| match error {
             NodeError::Log(LogError::Corrupt { .. }) => Failure::failed(format!(
                 "{error}. The other replicas must continue without this one: `telegraft admin replace {id}` gives them a new one"
             )),
@@ -295,19 +290,18 @@ async fn join(args: &Args) -> Result<Joined, Failure> {
             is_new: false,
         });
     }
-    let full = wait_for_cluster(args).await?;
-    let status = full.answer.status;
+    let status = wait_for_cluster(args).await?;
     let voters = status.members.into_iter().filter(|member| member.voter);
     let members: BTreeMap<u64, String> = voters.map(|member| (member.id, member.peer)).collect();
     let id = args.id;
     let is_voter = members.contains_key(&id);
-    if is_voter || full.details.used_ids.contains(&id) {
+    if is_voter || status.used_ids.contains(&id) {
         let conflict = if is_voter {
             format!("already has a voter {id}")
         } else {
             format!("knows a replica {id} by another data directory")
         };
-        let example = full.answer.next_id.map(|id| format!(", such as {id}"));
+        let example = status.next_id.map(|id| format!(", such as {id}"));
         return Err(Failure::usage(format!(
             "the cluster {conflict}, and {} is empty: a new replica needs a new --id{}",
             args.data_dir.display(),
@@ -322,12 +316,12 @@ async fn join(args: &Args) -> Result<Joined, Failure> {
 }
 
 /// Asks the cluster for its status until a replica answers.
-async fn wait_for_cluster(args: &Args) -> Result<FullStatus, RequestError> {
+async fn wait_for_cluster(args: &Args) -> Result<NodeStatus, RequestError> {
     let remote = Remote::new(args.join.clone());
     let since = Instant::now();
     let mut has_warned = false;
     loop {
-        match remote.full_status().await {
+        match remote.status().await {
             Err(error @ RequestError::Unreachable(_)) if since.elapsed() < args.join_timeout => {
                 if !has_warned {
                     has_warned = true;
@@ -342,26 +336,44 @@ async fn wait_for_cluster(args: &Args) -> Result<FullStatus, RequestError> {
 }
 
 impl Args {
-    fn options(self) -> Result<NodeOptions, Failure> {
+    fn settings(self, timing: Timing, random_seed: u64) -> Result<Settings, Failure> {
         let mut peers = BTreeMap::new();
         for (id, address) in self.peers {
             if peers.insert(id, address).is_some() {
                 return Err(Failure::usage(format!("--peers names node {id} twice")));
             }
         }
-        Ok(NodeOptions {
-            id: self.id,
-            listen: self.listen,
-            peer_listen: self.peer_listen,
-            peers,
-            data_dir: self.data_dir,
+        let default_id = || node::default_cluster_id(&peers);
+        let cluster_id = self.cluster_id.unwrap_or_else(default_id);
+        let members = Configuration {
+            voters: peers,
+            learners: BTreeMap::new(),
+        };
+        Ok(Settings {
             bootstrap: self.bootstrap,
-            advertise_url: self.advertise_url,
-            cluster_id: self.cluster_id,
+            url: self
+                .advertise_url
+                .map_or(Advertise::Listening(self.listen), Advertise::Url),
             mailbox: self.mailbox,
             durability: self.durability,
-            insecure: self.insecure,
             segment_bytes: self.segment_bytes,
+            limits: Limits {
+                retention: self.retention.into(),
+                ..Limits::default()
+            },
+            bounds: Bounds {
+                batch: self.batch,
+                mailbox_size: self.mailbox_size,
+                ..Bounds::default()
+            },
+            timing,
+            loss: Loss {
+                share: self.conditions.extra_settings().loss().unwrap_or(0.0),
+                seed: self.loss_seed.unwrap_or(random_seed),
+            },
+            leads_first: self.lead_first,
+            used_ids: self.used_id,
+            ..Settings::new(self.id, &cluster_id, members, self.data_dir)
         })
     }
 }

@@ -48,8 +48,10 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     if args.exit_with_parent {
         runtime::exit_with_parent()?;
     }
-    let mut access = Access::default();
-    access.certs = args.certs.as_deref().map(ReplicaCerts::load).transpose()?;
+    let access = Access {
+        certs: args.certs.as_deref().map(ReplicaCerts::load).transpose()?,
+        ..Access::default()
+    };
     if !args.listen.ip().is_loopback() && !args.insecure && access.certs.is_none() {
         let text = format!(
             "--listen {} is not a loopback address: add --certs or --insecure",

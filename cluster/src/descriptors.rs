@@ -4,7 +4,6 @@ mod budget;
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-#[doc(hidden)]
 pub use budget::Budget;
 
 /// The most file descriptors that a server keeps from clients' connections, for the log, the peers,

@@ -39,21 +39,14 @@
 //! | item | use | example |
 //! |---|---|---|
 //! | [`node::start`] | runs a replica inside a program; requests go to its [`Node`](node::Node) | `embedded_replica` |
-//! | [`node::run`] | runs a replica with its HTTP server until it is stopped; [`RunBuilder`](node::RunBuilder) has more options | `run_replica` |
-//! | [`http::serve`] | serves any [`Backend`](http::Backend) over HTTP | `own_backend` |
-//! | [`local::LocalCluster`] | runs replicas as processes on this machine | `local_cluster` |
 //! | [`raft::Raft`] | the Raft core alone, without clock, disk and network | `raft_core` |
-//! | [`chat::Chat`] | the chat's state machine alone | `chat_state` |
-//! | [`log::Log`] | the log alone | `durable_log` |
 //!
 //! The examples are in `cluster/examples/`. A node takes its clock,
 //! disk, network, threads and randomness from an [`Env`](env::Env): the operating system's, or a simulated one.
 //!
-//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
-//! Other hidden items may change.
+//! The stable API is what these two examples use. Every other item serves Telegraft's own crates, and may change in any release.
 
 pub mod chat;
-#[doc(hidden)]
 pub mod client;
 pub mod descriptors;
 pub mod env;
@@ -62,7 +55,6 @@ pub mod log;
 pub mod node;
 pub mod stderr;
 pub mod testbed;
-#[doc(hidden)]
 pub mod tls;
 mod usage;
 

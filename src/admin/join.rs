@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use telegraft_cluster::http::NodeStatus;
-use telegraft_cluster::http::api::{FullStatus, MemberWanted, StatusAnswer};
+use telegraft_cluster::http::api::MemberWanted;
 use telegraft_cluster::say;
 use telegraft_formats::workload::units::parse_duration;
 
@@ -95,16 +95,14 @@ pub(crate) fn check_conflicts(
 /// one. Returns the success message.
 pub(crate) async fn add(
     remote: &Remote,
-    before: &FullStatus,
+    status: &NodeStatus,
     id: Option<u64>,
     new: &NewReplica,
     replaced: Option<u64>,
 ) -> Result<String, Failure> {
-    let StatusAnswer { status, next_id } = &before.answer;
-
-    // Replicas of earlier versions name only the present members.
-    let highest = status.members.iter().map(|member| member.id).max();
-    let id = id.or(*next_id).unwrap_or(highest.unwrap_or(0) + 1);
+    let Some(id) = id.or(status.next_id) else {
+        return Err(Failure::failed("the members of this system cannot change"));
+    };
     let peer = new.address(status, id)?;
     check_conflicts(status, id, &peer, replaced)?;
     let old = replaced.map(|old| super::member(status, old)).transpose()?;
@@ -130,7 +128,7 @@ pub(crate) async fn add(
     })?;
 
     let is_new = super::member(status, id).is_err();
-    let hint = if is_new && before.details.used_ids.contains(&id) {
+    let hint = if is_new && status.used_ids.contains(&id) {
         format!(
             "\nThe cluster has had a replica {id} before. Only that one's data directory is accepted: a new replica needs a new ID."
         )

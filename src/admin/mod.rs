@@ -167,13 +167,13 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 }
 
 async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Exit, Failure> {
-    let before = remote.full_status().await.map_err(|error| match error {
+    let before = remote.status().await.map_err(|error| match error {
         RequestError::Unreachable(_) => Failure::failed(format!(
             "{error}\nIf another replica is running, pass its URL with --target."
         )),
         other => other.into(),
     })?;
-    let status = &before.answer.status;
+    let status = &before;
     let success_message = match command {
         Command::Status => {
             let cluster_id = status.cluster_id.clone();
@@ -199,9 +199,9 @@ async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Ex
                 status.id
             )));
         }
-        Command::Add { id, new } => join::add(remote, &before, id, &new, None).await?,
+        Command::Add { id, new } => join::add(remote, status, id, &new, None).await?,
         Command::Replace { old, with, new } => {
-            join::add(remote, &before, with, &new, Some(old)).await?
+            join::add(remote, status, with, &new, Some(old)).await?
         }
         Command::AddLearner { id, peer } => {
             join::check_conflicts(status, id, &peer, None)?;
@@ -231,7 +231,7 @@ async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Ex
     match format {
         Format::Text => output::print(&format!("{success_message}\n"))?,
         Format::Json => {
-            let members = Members::fetch(remote, remote.full_status().await?).await;
+            let members = Members::fetch(remote, remote.status().await?).await;
             show(format, &members, "")?;
         }
     }
@@ -248,7 +248,7 @@ fn member(status: &NodeStatus, id: u64) -> Result<&MemberStatus, Failure> {
 async fn warn_of_member_error(remote: &Remote, id: u64) {
     // The wait is longer if the replicas are far away.
     tokio::time::sleep(limit_across(REDIAL_TIME)).await;
-    let Ok(status) = remote.full_status().await else {
+    let Ok(status) = remote.status().await else {
         return;
     };
     let members = Members::fetch(remote, status).await.members;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use telegraft_cluster::client::{AskError, ReplicaClient};
 use telegraft_cluster::http::NodeStatus;
-use telegraft_cluster::http::api::{DigestAnswer, FullStatus, Problem};
+use telegraft_cluster::http::api::{DigestAnswer, Problem};
 
 /// How long a replica may take to answer. It answers a change after 5 s at the latest.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
@@ -72,26 +72,23 @@ impl Remote {
 
     /// The status of the first member that knows a leader. If none does, that of the replica with
     /// the newest log.
-    pub(crate) async fn full_status(&self) -> Result<FullStatus, RequestError> {
+    pub(crate) async fn status(&self) -> Result<NodeStatus, RequestError> {
         let mut failures = String::new();
         let mut refusal = None;
         let mut responses = Vec::new();
         for url in &self.urls {
             match self.status_of_target(url).await {
-                Ok(full)
-                    if full.answer.status.leader.is_some() && is_member(&full.answer.status) =>
-                {
-                    return Ok(full);
+                Ok(status) if status.leader.is_some() && is_member(&status) => {
+                    return Ok(status);
                 }
-                Ok(full) => responses.push(full),
+                Ok(status) => responses.push(status),
                 Err(RequestError::Unreachable(why)) => failures.push_str(&why),
                 Err(other) => refusal = refusal.or(Some(other)),
             }
         }
-        let newest = responses.into_iter().max_by_key(|full| {
-            let status = &full.answer.status;
-            (is_member(status), status.term, status.last_index)
-        });
+        let newest = responses
+            .into_iter()
+            .max_by_key(|status| (is_member(status), status.term, status.last_index));
         match (newest, refusal) {
             (Some(status), _) => Ok(status),
             (None, Some(refusal)) => Err(refusal),
@@ -113,14 +110,9 @@ impl Remote {
         foreign
     }
 
-    /// Like [`Remote::full_status`], without the details.
-    pub(crate) async fn status(&self) -> Result<NodeStatus, RequestError> {
-        Ok(self.full_status().await?.answer.status)
-    }
-
     /// Like [`Remote::status_of`], for a URL that the user has given.
-    async fn status_of_target(&self, url: &str) -> Result<FullStatus, RequestError> {
-        let status = self.client.full_status(url).await;
+    async fn status_of_target(&self, url: &str) -> Result<NodeStatus, RequestError> {
+        let status = self.client.status(url).await;
         status.map_err(|error| match RequestError::classify(url, &error) {
             RequestError::Unreachable(_) => {
                 RequestError::Unreachable(format!("\n  {url}: {}", error.cause_at_given_address()))
@@ -130,8 +122,8 @@ impl Remote {
     }
 
     /// The status of the replica at `url`.
-    pub(crate) async fn status_of(&self, url: &str) -> Result<FullStatus, RequestError> {
-        let status = self.client.full_status(url).await;
+    pub(crate) async fn status_of(&self, url: &str) -> Result<NodeStatus, RequestError> {
+        let status = self.client.status(url).await;
         status.map_err(|error| RequestError::classify(url, &error))
     }
 

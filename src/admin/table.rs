@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use serde::Serialize;
-use telegraft_cluster::http::MemberStatus;
-use telegraft_cluster::http::api::FullStatus;
+use telegraft_cluster::http::{MemberStatus, NodeStatus};
 use tokio::task::JoinSet;
 
 use super::remote::{Remote, RequestError};
@@ -55,22 +54,20 @@ enum StatusError {
 }
 
 /// Each member's status, by its id.
-type Statuses = BTreeMap<u64, Result<FullStatus, StatusError>>;
+type Statuses = BTreeMap<u64, Result<NodeStatus, StatusError>>;
 
 impl Members {
     /// Requests the status of all members, starting with those that `first` lists.
-    pub(crate) async fn fetch(remote: &Remote, first: FullStatus) -> Members {
-        let mut statuses = Statuses::from([(first.answer.status.id, Ok(first.clone()))]);
+    pub(crate) async fn fetch(remote: &Remote, first: NodeStatus) -> Members {
+        let mut statuses = Statuses::from([(first.id, Ok(first.clone()))]);
         fetch_missing(remote, &first, &mut statuses).await;
         let known = statuses.values().flatten();
-        let newest = known.max_by_key(|full| {
-            let status = &full.answer.status;
-            (status.term, status.role == "leader", status.last_index)
-        });
+        let newest =
+            known.max_by_key(|status| (status.term, status.role == "leader", status.last_index));
         let newest = newest.unwrap_or(&first).clone();
         // The first replica may not know all present members.
         fetch_missing(remote, &newest, &mut statuses).await;
-        let status = &newest.answer.status;
+        let status = &newest;
         let members = status.members.iter();
         Members {
             cluster_id: status.cluster_id.clone(),
@@ -137,28 +134,27 @@ impl Members {
 impl Member {
     /// Combines a member's own status with what the replica with the `newest` view reports about
     /// it. For that replica itself, the peer errors of all members are used.
-    fn new(listed: &MemberStatus, statuses: &Statuses, newest: &FullStatus) -> Self {
+    fn new(listed: &MemberStatus, statuses: &Statuses, newest: &NodeStatus) -> Self {
         let id = listed.id;
         let response = &statuses[&id];
-        let status = response.as_ref().ok().map(|full| &full.answer.status);
-        let peer = newest.answer.status.peers.iter().find(|peer| peer.id == id);
+        let status = response.as_ref().ok();
+        let peer = newest.peers.iter().find(|peer| peer.id == id);
         let own_error = match response {
-            Ok(full) => full.details.error.clone(),
+            Ok(status) => status.error.clone(),
             Err(error) => Some(error.to_string()),
         };
-        let reporters: Vec<&FullStatus> = if id == newest.answer.status.id {
+        let reporters: Vec<&NodeStatus> = if id == newest.id {
             statuses.values().flatten().collect()
         } else {
             vec![newest]
         };
-        let mut errors = reporters.iter().flat_map(|full| &full.details.peer_errors);
+        let mut errors = reporters.iter().flat_map(|status| &status.peer_errors);
         let peer_error = errors.find(|error| error.id == id);
         let is_cut_off = status.is_none_or(|status| status.leader.is_none());
-        let full = response.as_ref().ok();
         Member {
             id,
-            certificate_expiry_unix_s: full.and_then(|full| full.certificate_expiry_unix_s),
-            certificate_warning: full.and_then(|full| full.certificate_warning.clone()),
+            certificate_expiry_unix_s: status.and_then(|status| status.certificate_expiry_unix_s),
+            certificate_warning: status.and_then(|status| status.certificate_warning.clone()),
             role: status.map(|status| status.role.clone()),
             voter: listed.voter,
             url: listed.url.clone(),
@@ -180,8 +176,7 @@ impl Member {
 }
 
 /// Concurrently requests the status of the members that `source` lists, each only once.
-async fn fetch_missing(remote: &Remote, source: &FullStatus, statuses: &mut Statuses) {
-    let source = &source.answer.status;
+async fn fetch_missing(remote: &Remote, source: &NodeStatus, statuses: &mut Statuses) {
     let mut requests = JoinSet::new();
     for member in &source.members {
         let id = member.id;
@@ -206,14 +201,13 @@ async fn fetch_status(
     url: &str,
     id: u64,
     cluster_id: &str,
-) -> Result<FullStatus, String> {
-    let full = remote.status_of(url).await.map_err(|error| match error {
+) -> Result<NodeStatus, String> {
+    let found = remote.status_of(url).await.map_err(|error| match error {
         RequestError::Unreachable(why) => why.trim().to_owned(),
         other => other.to_string(),
     })?;
-    let found = &full.answer.status;
     if found.id == id && found.cluster_id == cluster_id {
-        Ok(full)
+        Ok(found)
     } else {
         Err(format!(
             "{url} belongs to replica {} of cluster {}",

@@ -117,18 +117,15 @@ async fn start_all(dir: &Path) -> (Vec<Node>, Vec<String>) {
             seed: id,
             observer: None,
         };
+        let cluster_id = identity["cluster_id"].as_str().expect("a name");
         let settings = Settings {
-            id,
-            cluster_id: identity["cluster_id"].as_str().expect("a name").to_owned(),
-            members: Configuration::default(),
-            data_dir,
-            bootstrap: false,
             url: Advertise::Url(url.clone()),
             mailbox: Mailbox::Lanes,
             durability: Durability::Fsync,
             segment_bytes: DEFAULT_SEGMENT_BYTES,
             background_allocation: true,
             limits: Limits::default(),
+            ..Settings::new(id, cluster_id, Configuration::default(), data_dir)
         };
         let started = start(env, settings, Box::new(Accept(listener))).await;
         let Running { node, .. } = started.expect("it opens a released format");

@@ -193,7 +193,7 @@ async fn certificate_and_authority_are_renewed_while_clients_send() {
     );
     urls.iter().for_each(|url| drop(send(url, &new)));
     let own_client = ReplicaClient::alone(TIMEOUT, Some(own_client));
-    own_client.full_status(&urls[0]).await.unwrap();
+    own_client.status(&urls[0]).await.unwrap();
 
     let now_s = SystemTime::now()
         .duration_since(UNIX_EPOCH)

@@ -1,9 +1,6 @@
 //! Tells followers of a commit when no further AppendEntries would carry the commit index. Otherwise they would apply the
 //! last entries of a quiet cluster only after the next heartbeat.
 
-use std::time::Duration;
-
-use super::Raft;
 use super::common::Common;
 use super::progress::Progress;
 use super::types::LogIndex;
@@ -25,13 +22,6 @@ impl Announced {
             commit: common.commit.min(last),
             due_at: None,
         }
-    }
-}
-
-impl Raft {
-    /// Sets [`Options::announce_commits_after`](crate::Options::announce_commits_after) after the core was created.
-    pub fn announce_commits_after(&mut self, delay: Duration) {
-        self.common.options.announce_after = Some(delay);
     }
 }
 

@@ -39,7 +39,6 @@ pub enum DecodeError {
 impl DecodeError {
     /// Makes the error for an unknown version or kind. A value above `newest` comes from a later Telegraft. Any other
     /// unknown value is invalid.
-    #[doc(hidden)]
     pub fn unknown(field: &'static str, value: u64, newest: u64) -> Self {
         if value > newest {
             DecodeError::Later {

@@ -10,7 +10,6 @@ const MAX_NUMBER: u64 = u64::MAX / 2;
 
 /// Why the core has dropped a message. A dropped message neither helps to commit an entry nor confirms a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[doc(hidden)]
 pub enum Contradiction {
     /// The message is impossible, whatever the receiver knows.
     #[error("its sender, terms or indexes are impossible")]

@@ -206,7 +206,6 @@ impl Raft {
     }
 
     /// Whether this leader has found a follower that lost acknowledged entries, and has not told the driver yet.
-    #[doc(hidden)]
     pub fn has_found_older_copy(&self) -> bool {
         !self.common.older_copies.is_empty()
     }

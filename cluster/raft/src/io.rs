@@ -129,7 +129,6 @@ impl Restored {
     }
 
     /// Index and term of the last entry.
-    #[doc(hidden)]
     pub fn last(&self) -> (LogIndex, Term) {
         let run = self.term_runs.last();
         (self.last_index, run.map_or(self.base.1, |(_, term)| *term))

@@ -55,8 +55,8 @@
 //!
 //! # Compatibility
 //!
-//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
-//! Other hidden items may change.
+//! The stable API is what this crate's README and the example `raft_core` of `telegraft-cluster` use. Every other item
+//! may change in any release.
 //!
 //! # Files
 //!
@@ -109,25 +109,20 @@ mod types;
 mod upkeep;
 mod window;
 
-#[doc(hidden)]
 pub use contradiction::Contradiction;
 pub use explore::Fingerprint;
 pub use io::{
     Append, ChangeRefusal, Committed, Completion, Config, Effects, Fetch, PeerProgress,
     ProposeRefusal, ReadContext, ReadMode, ReadRefusal, Restored, Role, Status,
 };
-#[doc(hidden)]
 pub use leader::lost_entries::OlderCopy;
-#[doc(hidden)]
 pub use log::Superseded;
 pub use members::Members;
 pub use message::{AppendResult, Body, Envelope, Message};
 pub use options::Options;
 pub use spare::SparePace;
 pub use types::{Configuration, Entry, HardState, LogIndex, NodeId, Payload, Term};
-#[doc(hidden)]
 pub use upkeep::FollowerHealth;
-#[doc(hidden)]
 pub use window::Window;
 
 use std::mem;
@@ -182,21 +177,16 @@ impl Raft {
         Raft { common, role }
     }
 
-    /// Sets [`Options::pace_spare_followers`] after the core was created.
-    pub fn pace_spare_followers(&mut self, pace: SparePace) {
-        self.common.options.spare = pace;
-    }
-
     /// Handles a message from another replica. Drops a message that no correct peer could have sent.
     pub fn step(&mut self, now: Time, from: NodeId, message: Message) {
         let _ = self.dispatch(now, from, message, Duration::ZERO);
     }
 
-    /// Passes a message to the current role. If `from` is the leader, this replica grants no vote for at least `promise`.
+    /// Like [`Raft::step`], for replicas with different election timeouts. ⚠ If `from` leads, its lease relies on `promise`.
+    /// So this replica grants no vote for that long, also if its own timeout is shorter.
     ///
     /// # Errors
     /// No correct peer could have sent the message.
-    #[doc(hidden)]
     pub fn dispatch(
         &mut self,
         now: Time,

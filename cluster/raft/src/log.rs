@@ -20,7 +20,6 @@ struct Batch {
 
 /// Uncommitted entries that a replica has removed, because its leader has others in their place.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Superseded {
     /// The indexes of the removed entries.
     pub indexes: RangeInclusive<LogIndex>,

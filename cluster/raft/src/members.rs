@@ -40,13 +40,11 @@ impl Members {
     }
 
     /// Whether the replica `id` is the only voter.
-    #[doc(hidden)]
     pub fn has_only_voter(&self, id: NodeId) -> bool {
         self.is_voter(id) && self.agree(|voter| voter == id)
     }
 
     /// Whether a replica is a member.
-    #[doc(hidden)]
     #[inline]
     pub fn contains(&self, id: NodeId) -> bool {
         self.is_voter(id) || self.configuration.learners.contains_key(&id)
@@ -113,7 +111,6 @@ impl Members {
     }
 
     /// Reads the binary form, or that of Telegraft's first version, which has no outgoing voters. Zeros may follow either.
-    #[doc(hidden)]
     pub fn decode_padded(reader: &mut Reader) -> Result<Self, DecodeError> {
         let before = reader.clone();
         let configuration = Configuration::decode(reader)?;

@@ -73,7 +73,7 @@ impl Options {
     }
 
     /// Lets a leader's lease rely on a promise of at most this length. By default, it relies on the leader's election
-    /// timeout. ⚠ A follower with a shorter timeout must [promise](crate::Raft::step_promising) as much.
+    /// timeout. ⚠ A follower with a shorter timeout must [promise](crate::Raft::dispatch) as much.
     pub fn limit_lease(mut self, promise: Duration) -> Self {
         self.lease_limit = Some(promise);
         self

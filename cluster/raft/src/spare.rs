@@ -120,7 +120,6 @@ fn is_clearly_shorter(one: Duration, other: Duration) -> bool {
 impl Raft {
     /// Sets the index below which a follower counts as behind. [`SparePace::bytes_per_second`] then limits only the followers
     /// that are behind because they were unreachable.
-    #[doc(hidden)]
     #[inline]
     pub fn set_fresh_from(&mut self, index: LogIndex) {
         self.common.fresh_from = index;

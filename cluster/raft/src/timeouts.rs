@@ -7,9 +7,8 @@
 
 use std::time::Duration;
 
-use crate::message::{Body, Message};
-use crate::time::Time;
-use crate::types::{NodeId, Term};
+use crate::message::Body;
+use crate::types::Term;
 use crate::{Raft, RoleState};
 
 /// How much longer than its election timeout a candidate waits. It returns to zero when the replica hears from a leader.
@@ -21,12 +20,6 @@ pub(super) struct Backoff {
 }
 
 impl Raft {
-    /// Like [`Raft::step`], for replicas with different election timeouts. ⚠ If `from` leads, its lease relies on `promise`. So
-    /// this replica grants no vote for that long, also if its own timeout is shorter.
-    pub fn step_promising(&mut self, now: Time, from: NodeId, message: Message, promise: Duration) {
-        let _ = self.dispatch(now, from, message, promise);
-    }
-
     /// Doubles the candidate's timeout, at most once per term, if this message grants a vote in an election it has given up.
     pub(super) fn notice_late_vote(&mut self, term: Term, body: &Body) {
         let Body::Vote {

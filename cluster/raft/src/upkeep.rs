@@ -12,7 +12,6 @@ use crate::time::Time;
 
 /// How well a follower keeps up, as its leader sees it.
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
 pub struct FollowerHealth {
     /// The newest round of heartbeats that the follower has responded to.
     pub round: u64,
@@ -57,7 +56,6 @@ impl Raft {
 
     /// Returns the index of the previous members' entry, if this replica was a voter among them. That entry is committed,
     /// because a leader begins a change only after the previous one is committed.
-    #[doc(hidden)]
     pub fn voted_before_at(&self) -> Option<LogIndex> {
         self.common.voted_before_at()
     }
@@ -81,7 +79,6 @@ impl Raft {
     }
 
     /// The bytes that count towards [`Config::max_open_bytes`](crate::Config::max_open_bytes); none unless this replica leads.
-    #[doc(hidden)]
     #[inline]
     pub fn open_bytes(&self) -> Option<usize> {
         match &self.role {
@@ -123,7 +120,6 @@ impl Raft {
     }
 
     /// Records how many bytes of a checkpoint a follower has received.
-    #[doc(hidden)]
     pub fn sent_checkpoint_bytes(&mut self, now: Time, peer: NodeId, bytes: u64) {
         if let RoleState::Leader(leader) = &mut self.role
             && let Some(peer) = leader.peers.get_mut(&peer)
@@ -133,7 +129,6 @@ impl Raft {
     }
 
     /// The followers of this replica; none unless it leads.
-    #[doc(hidden)]
     pub fn followers(&self, now: Time) -> BTreeMap<NodeId, FollowerHealth> {
         let RoleState::Leader(leader) = &self.role else {
             return BTreeMap::new();
@@ -154,7 +149,6 @@ impl Raft {
     }
 
     /// Makes a leader begin a round of heartbeats at the next `take_effects`, and returns the number of that round.
-    #[doc(hidden)]
     pub fn ask_for_round(&mut self) -> Option<u64> {
         match &mut self.role {
             RoleState::Leader(leader) => Some(leader.ask_for_round()),
@@ -164,7 +158,6 @@ impl Raft {
 
     /// Takes the followers that have shown since the last call that they lost acknowledged entries. The driver must tell
     /// each to [wait for its refill](Self::await_refill).
-    #[doc(hidden)]
     #[inline]
     pub fn take_older_copies(&mut self) -> BTreeMap<NodeId, OlderCopy> {
         std::mem::take(&mut self.common.older_copies)
@@ -172,14 +165,12 @@ impl Raft {
 
     /// Until the durable log reaches this term and index, this replica does not campaign, and votes only for candidates whose
     /// logs reach it. ⚠ The driver must repeat this call after a restart.
-    #[doc(hidden)]
     pub fn await_refill(&mut self, now: Time, to: (Term, LogIndex)) {
         self.common.await_refill(to);
         self.give_up_campaign(now);
     }
 
     /// Whether this replica's directory is an older copy that still lacks entries (see [`await_refill`](Self::await_refill)).
-    #[doc(hidden)]
     #[inline]
     pub fn awaits_refill(&self) -> bool {
         self.common.awaits_refill()
@@ -187,21 +178,18 @@ impl Raft {
 
     /// Records that the configuration committed at `index` does not include this replica. The replica stops campaigning,
     /// unless its log has a later configuration.
-    #[doc(hidden)]
     pub fn removed_at(&mut self, now: Time, index: LogIndex) {
         self.common.removed_at = self.common.removed_at.max(Some(index));
         self.give_up_campaign(now);
     }
 
     /// Whether a peer has told this replica of a removal that its log does not show.
-    #[doc(hidden)]
     #[inline]
     pub fn is_removed(&self) -> bool {
         self.common.is_removed()
     }
 
     /// Gives up the leadership, and never campaigns again. This replica still votes and stores entries.
-    #[doc(hidden)]
     pub fn stand_aside(&mut self, now: Time) {
         self.common.stands_aside = true;
         if matches!(self.role, RoleState::Leader(_)) {
@@ -234,26 +222,22 @@ impl Raft {
 
     /// The commit index of this term's leader. It is none until this replica has a committed entry of the term: a new leader
     /// may not know yet how much its predecessors have committed.
-    #[doc(hidden)]
     pub fn leader_commit(&self) -> Option<LogIndex> {
         let commit = self.common.commit;
         (self.common.log.term(commit) == Some(self.common.term())).then(|| commit + self.lag())
     }
 
     /// The candidate for which this replica has voted in its current term.
-    #[doc(hidden)]
     pub fn vote(&self) -> Option<NodeId> {
         self.common.vote()
     }
 
     /// Each term that has entries in the log, with their indexes. The newest comes first.
-    #[doc(hidden)]
     pub fn log_terms(&self) -> impl Iterator<Item = (Term, RangeInclusive<LogIndex>)> {
         self.common.log.terms()
     }
 
     /// The entries that this core removed most recently, because they conflicted with a leader's entries.
-    #[doc(hidden)]
     pub fn last_superseded(&self) -> Option<&Superseded> {
         self.common.log.superseded.as_ref()
     }

@@ -55,7 +55,6 @@ struct Sent {
 
 /// The in-flight messages to one receiver, and how many bytes they may have.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Window {
     sent: VecDeque<Sent>,
     /// The bytes in flight.

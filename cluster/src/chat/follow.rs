@@ -10,7 +10,6 @@ use crate::raft::LogIndex;
 /// The error for a query whose `after` lies beyond the end of the room or of the applied log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`after` is {after}, but the end is at {end}")]
-#[doc(hidden)]
 pub struct BeyondEnd {
     after: u64,
     end: u64,

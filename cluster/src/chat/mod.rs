@@ -26,7 +26,6 @@ mod types;
 mod users;
 
 pub use digest::{DIGEST_WINDOW, Digest, DigestAt};
-#[doc(hidden)]
 pub use follow::BeyondEnd;
 pub use image::Image;
 pub use session::{SESSION_WINDOW, SessionLimits};

@@ -20,9 +20,7 @@ use serde::de::DeserializeOwned;
 pub use server::{CONNECT_TIMEOUT, Server, UrlError};
 use tokio::time::timeout;
 
-use crate::http::api::{
-    DigestAnswer, FullStatus, MemberWanted, NewLeader, NodeStatus, Problem, TIME_HEADER,
-};
+use crate::http::api::{DigestAnswer, MemberWanted, NewLeader, NodeStatus, Problem, TIME_HEADER};
 use crate::raft::{LogIndex, NodeId};
 use crate::tls::ClientCerts;
 
@@ -90,11 +88,6 @@ impl ReplicaClient {
 
     /// Returns the replica's status.
     pub async fn status(&self, url: &str) -> Result<NodeStatus, AskError> {
-        self.get_json(url, "/v1/status").await
-    }
-
-    /// Returns the replica's status with the details for operators.
-    pub async fn full_status(&self, url: &str) -> Result<FullStatus, AskError> {
         self.get_json(url, "/v1/status").await
     }
 
@@ -178,7 +171,6 @@ impl ReplicaClient {
     }
 
     /// Sends any request, and returns the body of its answer.
-    #[doc(hidden)]
     pub async fn send(
         &self,
         method: Method,
@@ -256,7 +248,6 @@ impl AskError {
     }
 
     /// Like [`cause`](Self::cause), for the first request to an address that a user has given.
-    #[doc(hidden)]
     pub fn cause_at_given_address(&self) -> String {
         match &self.cause {
             // A peer port closes a connection that does not begin with a replica's handshake.

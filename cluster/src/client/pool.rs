@@ -24,7 +24,6 @@ type Idle = Vec<(String, Vec<Sender>)>;
 
 /// Why a request got no whole answer.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum ExchangeError {
     /// There was no connection, so the request had no effect.
     NotSent(io::Error),
@@ -81,7 +80,6 @@ impl Pool {
     }
 
     /// Opens a further connection, so that a later request need not wait for one.
-    #[doc(hidden)]
     pub async fn open(&self, server: &Server) -> io::Result<()> {
         self.put(server.address(), connect(server).await?);
         Ok(())

@@ -21,7 +21,6 @@ pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Why a URL cannot be used.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum UrlError {
     /// The text is not a URL.
     #[error(transparent)]

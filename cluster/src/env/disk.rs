@@ -36,7 +36,6 @@ pub trait Disk: Debug + Send + Sync {
 
 /// The size of a file system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Space {
     /// The size of the file system, in bytes.
     pub total_bytes: u64,

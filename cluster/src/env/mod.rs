@@ -17,7 +17,6 @@ use rand::rngs::{SysError, SysRng};
 pub use clock::{Clock, SystemClock};
 pub use disk::{Disk, DiskFile, Space};
 pub use fs_disk::FsDisk;
-#[doc(hidden)]
 pub use guarded::DescriptorPermit;
 pub(crate) use guarded::guarded;
 pub use observer::{Observer, Queues};

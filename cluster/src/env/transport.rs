@@ -31,14 +31,12 @@ pub trait Transport: Debug + Send + Sync {
     }
 
     /// The most file descriptors that one connection takes.
-    #[doc(hidden)]
     fn descriptors_per_connection(&self) -> u32 {
         1
     }
 
     /// Like [`connect`](Self::connect), and keeps `permit` until the socket is closed. A transport
     /// that wraps another one passes the permit on.
-    #[doc(hidden)]
     fn connect_counted(
         &self,
         address: String,
@@ -80,7 +78,6 @@ impl Transport for TcpTransport {
 ///
 /// # Errors
 /// The system refuses a change of the socket.
-#[doc(hidden)]
 pub fn with_long_queue(listener: std::net::TcpListener) -> io::Result<TcpListener> {
     /// The requested backlog, in connections. Linux lowers it to `net.core.somaxconn`.
     const BACKLOG: u32 = 65_535;

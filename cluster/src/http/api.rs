@@ -9,13 +9,13 @@ use crate::raft::{LogIndex, NodeId, Term};
 /// Every answer has this header with the leader's URL, if it is known.
 pub const LEADER_HEADER: &str = "telegraft-leader";
 /// With the value `never`, a follower answers with status 307 instead of forwarding the request.
-pub const FORWARD_HEADER: &str = "telegraft-forward";
+pub(crate) const FORWARD_HEADER: &str = "telegraft-forward";
 /// Marks a request that a replica has forwarded. It is not forwarded again.
-pub const FORWARDED_HEADER: &str = "telegraft-forwarded";
+pub(crate) const FORWARDED_HEADER: &str = "telegraft-forwarded";
 /// The longest time that the client waits, in milliseconds. It can only lower the server's deadline.
-pub const TIMEOUT_HEADER: &str = "telegraft-timeout";
+pub(crate) const TIMEOUT_HEADER: &str = "telegraft-timeout";
 /// The header of the answer to `/v1/status` that has the time of the replica's machine, in microseconds since 1970.
-pub const TIME_HEADER: &str = "telegraft-time-us";
+pub(crate) const TIME_HEADER: &str = "telegraft-time-us";
 /// The key of a write, `<session_id>/<sequence>`. A write with a key is applied once, however often it is
 /// sent.
 pub const IDEMPOTENCY_HEADER: &str = "idempotency-key";
@@ -245,8 +245,8 @@ pub struct NewLeader {
     pub id: NodeId,
 }
 
-/// The answer to `GET /v1/status`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The answer to `GET /v1/status`. The fields after `digest` are for operators, and are left out if they are empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeStatus {
     /// The replica that answers.
     pub id: NodeId,
@@ -272,82 +272,44 @@ pub struct NodeStatus {
     pub peers: Vec<PeerStatus>,
     /// The digest at `applied_index`, in 32 hexadecimal digits.
     pub digest: String,
-}
-
-/// The answer to `GET /v1/status`, without its details.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StatusAnswer {
-    /// The state of the replica.
-    #[serde(flatten)]
-    pub status: NodeStatus,
     /// An id for a new replica, higher than the id of every present or past replica that the answering replica knows.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub next_id: Option<NodeId>,
-}
-
-/// The whole answer to `GET /v1/status`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct FullStatus {
-    /// The state of the replica, and an id for a new one.
-    #[serde(flatten)]
-    pub answer: StatusAnswer,
-    /// The fields for operators.
-    #[serde(flatten)]
-    pub details: StatusDetails,
-    /// With TLS: the earliest expiry in the replica's certificate chain, in seconds since 1970.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub certificate_expiry_unix_s: Option<u64>,
-    /// A warning that the certificate expires soon or has expired, or that the replica refuses its changed certificate files.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub certificate_warning: Option<String>,
-}
-
-/// The fields of `GET /v1/status` that are for operators. Empty ones are left out.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-#[non_exhaustive]
-pub struct StatusDetails {
     /// The replica's own id, and the id of each peer whose data directory it knows, including removed peers.
     /// Under `telegraft cluster`, also each id that `cluster.json` lists as removed.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub used_ids: Vec<NodeId>,
     /// What is wrong with the replica.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// What is wrong with other members, as far as the replica can tell. The leader knows most.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub peer_errors: Vec<PeerError>,
-    /// What the replica has done in elections and with its log.
-    #[serde(flatten)]
-    pub raft: RaftDetails,
-}
-
-/// A replica's vote, its election timer and the shape of its log, in [`StatusDetails`]. Empty fields are left out.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-#[non_exhaustive]
-pub struct RaftDetails {
     /// The replica's vote in its current term.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub vote: Option<Vote>,
     /// Whether the replica is in a pre-vote, which does not raise its term.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub pre_vote: bool,
     /// The time until the replica's election timer runs out. Only followers and candidates report it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub election_timer_ms: Option<u64>,
     /// The last 20 terms that have entries in the replica's log, the oldest first.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub log_terms: Vec<LogTerm>,
     /// The conflicting entries that the replica has most recently discarded, if any since its start.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub discarded: Option<Discarded>,
+    /// With TLS: the earliest expiry in the replica's certificate chain, in seconds since 1970.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub certificate_expiry_unix_s: Option<u64>,
+    /// A warning that the certificate expires soon or has expired, or that the replica refuses its changed certificate files.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub certificate_warning: Option<String>,
 }
 
-/// A replica's vote, in [`RaftDetails`].
+/// A replica's vote, in [`NodeStatus`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Vote {
     /// The term of the election.
     pub term: Term,
@@ -355,9 +317,8 @@ pub struct Vote {
     pub candidate: NodeId,
 }
 
-/// The entries of one term in a replica's log, in [`RaftDetails`].
+/// The entries of one term in a replica's log, in [`NodeStatus`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct LogTerm {
     /// The term.
     pub term: Term,
@@ -367,9 +328,8 @@ pub struct LogTerm {
     pub last_index: LogIndex,
 }
 
-/// Uncommitted entries that a later leader's entries have replaced, in [`RaftDetails`].
+/// Uncommitted entries that a later leader's entries have replaced, in [`NodeStatus`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Discarded {
     /// The first entry.
     pub first_index: LogIndex,
@@ -381,9 +341,8 @@ pub struct Discarded {
     pub last_term: Term,
 }
 
-/// What is wrong with another member, in [`StatusDetails`].
+/// What is wrong with another member, in [`NodeStatus`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct PeerError {
     /// The member.
     pub id: NodeId,

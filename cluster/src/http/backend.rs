@@ -10,7 +10,7 @@ use futures_util::FutureExt;
 use futures_util::future::{MaybeDone, join_all, maybe_done};
 use serde::{Deserialize, Serialize};
 
-use super::api::{LeaderInfo, NodeStatus, StatusDetails};
+use super::api::{LeaderInfo, NodeStatus};
 use super::departure::Departure;
 use super::listen::{Delivery, Listen, ListenError};
 use super::read_answer::ReadResult;
@@ -78,7 +78,6 @@ pub enum MemberChange {
 
 /// Why a change of members was refused. Except after [`ChangeRefused::Unknown`], nothing has changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum ChangeRefused {
     /// This replica does not lead.
     #[error("this replica does not lead")]
@@ -214,7 +213,6 @@ pub trait Backend: Send + Sync + 'static {
     ) -> impl Future<Output = Result<Outcome, Refusal>> + Send;
 
     /// Like [`Backend::write`], for a client that may leave before its response.
-    #[doc(hidden)]
     fn write_watching(
         &self,
         action: Action,
@@ -227,7 +225,6 @@ pub trait Backend: Send + Sync + 'static {
 
     /// Carries out sends in their order, and returns one result for each. ⚠ Once the future has been polled, the sends
     /// are ordered before all later writes.
-    #[doc(hidden)]
     fn send_all(
         &self,
         sends: &[NewSend],
@@ -262,7 +259,6 @@ pub trait Backend: Send + Sync + 'static {
 
     /// Returns the next page of a subscription, once it has messages or has waited long enough. The server has read from this
     /// backend before, so the backend is ready.
-    #[doc(hidden)]
     fn listen(
         &self,
         _listen: Listen,
@@ -280,25 +276,14 @@ pub trait Backend: Send + Sync + 'static {
         std::future::ready(Err(ChangeRefused::Unsupported))
     }
 
-    /// Returns an id for a new replica; none if the members cannot change.
-    fn next_id(&self) -> Option<NodeId> {
-        None
-    }
-
     /// Returns the id of the cluster, if there is one. It must not change while the server runs.
     fn cluster_id(&self) -> Option<&str> {
         None
     }
 
     /// Returns the number of other members. The server reserves file descriptors for them.
-    #[doc(hidden)]
     fn peer_count(&self) -> usize {
         0
-    }
-
-    /// Returns the fields of the status that are not in [`NodeStatus`].
-    fn status_details(&self) -> StatusDetails {
-        StatusDetails::default()
     }
 
     /// Returns the status, unless the backend takes too long.
@@ -363,13 +348,9 @@ pub(crate) trait AnyBackend: Send + Sync {
         deadline: Duration,
     ) -> BoxFuture<'_, Result<(), ChangeRefused>>;
 
-    fn next_id(&self) -> Option<NodeId>;
-
     fn cluster_id(&self) -> Option<&str>;
 
     fn peer_count(&self) -> usize;
-
-    fn status_details(&self) -> StatusDetails;
 
     fn status(&self) -> BoxFuture<'_, Result<NodeStatus, Refusal>>;
 
@@ -432,20 +413,12 @@ impl<B: Backend> AnyBackend for B {
         Box::pin(Backend::change_members(self, change, deadline))
     }
 
-    fn next_id(&self) -> Option<NodeId> {
-        Backend::next_id(self)
-    }
-
     fn cluster_id(&self) -> Option<&str> {
         Backend::cluster_id(self)
     }
 
     fn peer_count(&self) -> usize {
         Backend::peer_count(self)
-    }
-
-    fn status_details(&self) -> StatusDetails {
-        Backend::status_details(self)
     }
 
     fn status(&self) -> BoxFuture<'_, Result<NodeStatus, Refusal>> {

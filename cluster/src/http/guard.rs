@@ -23,7 +23,6 @@ const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Who may use a server. By default, every program may.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Access {
     /// The web pages that may open a socket or change something, besides those at the server's own address.
     pub origins: Vec<Origin>,

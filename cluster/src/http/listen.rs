@@ -110,7 +110,6 @@ impl ChargedPage {
 
 /// Why a subscription ends.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum ListenError {
     /// The backend does not serve now.
     #[error(transparent)]
@@ -131,7 +130,6 @@ pub enum ListenError {
 
 /// Why a replica does not keep up with its leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Behind {
     /// The replica has just started, cannot reach its leader, or lacks the first entry of the leader's term.
     #[error("this replica has not caught up with its leader, or cannot reach it")]

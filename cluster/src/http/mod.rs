@@ -72,29 +72,24 @@ mod route;
 mod simulated;
 mod socket;
 
-pub use api::{LeaderInfo, MemberStatus, NodeStatus, PeerError, PeerStatus, StatusDetails};
-#[doc(hidden)]
+pub use api::{LeaderInfo, MemberStatus, NodeStatus, PeerError, PeerStatus};
 pub use backend::NewSend;
 pub(crate) use backend::WriteResult;
 pub use backend::{Backend, ChangeRefused, Consistency, MAX_MEMBERS, MemberChange};
-#[doc(hidden)]
 pub use departure::Departure;
-#[doc(hidden)]
 pub use guard::Access;
 pub use limits::{
     DEFAULT_LIMIT, HttpOptions, MAX_BODY_BYTES, MAX_HEAD_BYTES, MAX_LIMIT, MAX_MESSAGE_BYTES,
     MAX_URI_BYTES,
 };
-#[doc(hidden)]
 pub use listen::{Behind, Delivery, Listen, ListenError};
 pub(crate) use listen::{MAX_SILENCE, MAX_SUBSCRIPTIONS};
 pub use null::Null;
 pub use origin::{InvalidOrigin, Origin};
-pub use read_answer::{MAX_READY_BYTES, MessageStream, ReadAnswer, ReadResult};
+pub(crate) use read_answer::MAX_READY_BYTES;
+pub use read_answer::{MessageStream, ReadAnswer, ReadResult};
 pub use refusal::Refusal;
-#[doc(hidden)]
 pub use simulated::SimServer;
-#[doc(hidden)]
 pub use socket::MAX_SOCKET_FORWARDS;
 
 use std::future::Future;
@@ -128,7 +123,6 @@ pub fn serve<B: Backend>(
 }
 
 /// Like [`serve`], but forwards requests to the leader over `transport`, and `access` says who may use it.
-#[doc(hidden)]
 pub fn serve_over<B: Backend>(
     transport: Arc<dyn Transport>,
     access: Access,

@@ -361,6 +361,7 @@ impl Backend for Null {
             }],
             peers: Vec::new(),
             digest: Digest::default().to_string(),
+            ..NodeStatus::default()
         })
     }
 

@@ -24,7 +24,6 @@ pub struct Origin {
 /// A text is not an [`Origin`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("an origin has a scheme, a host and perhaps a port, as http://localhost:8000")]
-#[non_exhaustive]
 pub struct InvalidOrigin;
 
 impl FromStr for Origin {

@@ -12,7 +12,7 @@ use crate::raft::LogIndex;
 
 /// The most text in a page that is encoded at once, in bytes. Other threads encode longer pages, because
 /// they would block the thread that serves all clients and runs consensus for too long.
-pub const MAX_READY_BYTES: usize = 64 << 10;
+pub(crate) const MAX_READY_BYTES: usize = 64 << 10;
 
 /// The memory of a message in a page that is not encoded yet, without its text.
 const MESSAGE_BYTES: usize = size_of::<ChatMessage>();
@@ -32,7 +32,7 @@ pub type ReadResult = Result<(Result<ReadAnswer, QueryError>, LogIndex), Refusal
 /// The answer to a read.
 #[derive(Debug)]
 pub enum ReadAnswer {
-    /// The complete answer. Its messages have at most [`MAX_READY_BYTES`] of text.
+    /// The complete answer. Its messages have at most 64 KiB of text.
     Ready(Answer),
     /// A page that is long or not in memory.
     Page(MessageStream),
@@ -55,7 +55,6 @@ impl ReadAnswer {
     ///
     /// # Errors
     /// The read began after the last message. A local read never reports this error.
-    #[doc(hidden)]
     pub fn check_position(&self) -> Result<(), ListenError> {
         match self {
             ReadAnswer::Page(MessageStream {

@@ -19,7 +19,6 @@ pub(super) const FIRST_PEERS_ADVICE: &str = "This replica's first --peers differ
 
 /// Why a replica could not start, or had to stop.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum NodeError {
     /// The options are invalid.
     #[error(transparent)]
@@ -116,7 +115,6 @@ pub enum NodeError {
         "{}. {FIRST_PEERS_ADVICE}",
         other_peers(directory, cluster_id, members)
     )]
-    #[non_exhaustive]
     OtherFirstPeers {
         /// The data directory.
         directory: PathBuf,

@@ -17,8 +17,7 @@ use super::status::STATUS_DEADLINE;
 use crate::chat::{Action, Command, Digest, DigestAt, Outcome, Query, SessionKey};
 use crate::http::{
     Backend, ChangeRefused, Consistency, Delivery, Departure, LeaderInfo, Listen, ListenError,
-    MAX_SILENCE, MemberChange, NewSend, NodeStatus, ReadResult, Refusal, StatusDetails,
-    WriteResult,
+    MAX_SILENCE, MemberChange, NewSend, NodeStatus, ReadResult, Refusal, WriteResult,
 };
 use crate::raft::{LogIndex, ReadMode, Role};
 
@@ -268,10 +267,6 @@ impl Backend for Node {
         }
     }
 
-    fn next_id(&self) -> Option<u64> {
-        Some(self.0.context.shared.next_id())
-    }
-
     fn cluster_id(&self) -> Option<&str> {
         Some(&self.0.cluster_id)
     }
@@ -279,10 +274,6 @@ impl Backend for Node {
     fn peer_count(&self) -> usize {
         let members = self.0.context.shared.members();
         members.all().len().saturating_sub(1)
-    }
-
-    fn status_details(&self) -> StatusDetails {
-        self.report_details()
     }
 
     async fn status(&self) -> Result<NodeStatus, Refusal> {

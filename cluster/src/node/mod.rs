@@ -39,8 +39,7 @@
 //!
 //! Above the actors:
 //!
-//! - `start.rs` makes the mailboxes and starts the actors. `run.rs` runs them with an HTTP server, as the [`RunBuilder`]
-//!   in `builder.rs` says.
+//! - `start.rs` makes the mailboxes and starts the actors. `run.rs` runs them with an HTTP server.
 //! - `handle.rs` and `status.rs` are the [`Node`], by which the server reaches them.
 //!
 //! Below the actors:
@@ -53,7 +52,6 @@
 //! simulation.
 
 mod applier;
-mod builder;
 mod consensus;
 mod error;
 mod handle;
@@ -66,18 +64,17 @@ mod start;
 mod status;
 mod storage;
 
-pub use builder::{RunBuilder, run, run_in, run_with, run_with_origins};
 pub use error::{NodeError, OptionsError};
 pub use handle::Node;
-pub use run::http_threads;
+pub use peers::loss::Loss;
+pub use run::{http_threads, run};
 pub use settings::advertise::Advertise;
-pub(crate) use settings::bounds::Bounds;
-pub use settings::bounds::{DEFAULT_MAILBOX_SIZE, MAX_BATCH, MAX_MAILBOX_SIZE};
-pub use settings::process::{MoreOptions, NodeOptions, cluster_in, default_cluster_id};
+pub use settings::bounds::{Bounds, DEFAULT_MAILBOX_SIZE, MAX_BATCH, MAX_MAILBOX_SIZE};
+pub use settings::process::{RunOptions, cluster_in, default_cluster_id};
 pub use settings::timing::{ElectionTimeout, Timing, TimingError};
 pub use settings::{
     DEFAULT_SEGMENT_BYTES, ELECTION_TIMEOUT, Limits, MIN_SEGMENT_BYTES, Mailbox, Retention,
-    Settings, StartOptions,
+    Settings,
 };
-pub use start::{Running, start, start_with};
+pub use start::{Running, start};
 pub use storage::survivor::Survivor;

@@ -1,6 +1,5 @@
 //! Runs a replica in a process of its own: the node, its HTTP server, and a clean stop.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -13,15 +12,14 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::error::NodeError;
+use super::settings::Settings;
 use super::settings::advertise::Advertise;
-use super::settings::process::{NodeOptions, default_cluster_id};
-use super::settings::{Limits, Retention, Settings, StartOptions};
+use super::settings::process::RunOptions;
 use super::shared::metrics::LastingCounters;
 use super::start::{ClusterName, Running, start_as};
 use crate::env::{BoxFuture, Env, TcpAccept};
 use crate::http::{self, Access, HttpOptions, Origin};
 use crate::log::{Identity, IdentityError, descends_from};
-use crate::raft::Configuration;
 
 /// How long a stopping leader may take to transfer its leadership.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -44,15 +42,6 @@ pub fn http_threads(processes: usize) -> usize {
         .min(MOST_HTTP_THREADS)
 }
 
-/// The options besides [`NodeOptions`], as a [`RunBuilder`](super::RunBuilder) has set them.
-#[derive(Debug, Default)]
-pub(super) struct Extras {
-    pub(super) retention: Retention,
-    pub(super) joins: bool,
-    pub(super) start: StartOptions,
-    pub(super) access: Access,
-}
-
 /// How a replica has ended without an error.
 enum End {
     Stopped,
@@ -60,21 +49,29 @@ enum End {
     StartsAgain,
 }
 
-/// Runs the replica until it fails, or until `shutdown` completes and it has stopped cleanly.
-pub(super) async fn run_until(
+/// Runs a replica with its HTTP server until it fails, or until `shutdown` completes and it has stopped cleanly.
+///
+/// # Errors
+/// The replica could not start, or had to stop.
+pub fn run(
+    env: Env,
+    settings: Settings,
+    options: RunOptions,
+    shutdown: BoxFuture<'static, ()>,
+) -> BoxFuture<'static, Result<(), NodeError>> {
+    // The box lets this crate compile the future once, instead of each crate that runs a replica.
+    Box::pin(run_until(env, settings, options, shutdown))
+}
+
+async fn run_until(
     mut env: Env,
-    http: Handle,
-    options: NodeOptions,
-    extras: Extras,
+    mut settings: Settings,
+    options: RunOptions,
     mut shutdown: BoxFuture<'static, ()>,
 ) -> Result<(), NodeError> {
-    let Extras {
-        retention,
-        joins,
-        start,
-        access,
-    } = extras;
-    options.check(joins, access.certs.is_some())?;
+    options.check(&settings)?;
+    let access = options.access;
+    let http = options.http_runtime.unwrap_or_else(Handle::current);
     if let Some(certs) = &access.certs {
         env.transport = certs.transport(env.transport);
     }
@@ -94,12 +91,13 @@ pub(super) async fn run_until(
     let clients = clients.map_err(failed("clients", listen))?;
     let peers = bind(peer_listen).await;
     let peers = peers.map_err(failed("peers", peer_listen))?;
-    let listening = clients.local_addr().unwrap_or(listen);
-    let is_named = options.cluster_id.is_some();
-    let mut settings = settings(options, retention, listening);
+    settings.url = match &settings.url {
+        Advertise::Url(url) => Advertise::given(url),
+        Advertise::Listening(_) => Advertise::Listening(clients.local_addr().unwrap_or(listen)),
+    };
     let mut name = ClusterName::Certain;
     // The members may have changed since the first start, and with them the default id.
-    if !is_named
+    if options.cluster_id_is_default
         && let Some(found) = Identity::of_replica(env.disk.as_ref(), &settings.data_dir)?
         && !descends_from(&found.cluster_id, &settings.cluster_id)
     {
@@ -120,7 +118,7 @@ pub(super) async fn run_until(
             None => Box::new(peers),
         };
         let (settings, lasting) = (settings.clone(), lasting.clone());
-        let ended = match start_as(env.clone(), settings, peers, &start, name, lasting).await {
+        let ended = match start_as(env.clone(), settings, peers, name, lasting).await {
             Ok(running) => {
                 run_once(
                     &env,
@@ -223,31 +221,52 @@ async fn run_once(
     Ok(End::Stopped)
 }
 
-/// The settings of the node that `options` describe. Its HTTP server listens on `listening`.
-fn settings(options: NodeOptions, retention: Retention, listening: SocketAddr) -> Settings {
-    let default_id = || default_cluster_id(&options.peers);
-    let cluster_id = options.cluster_id.unwrap_or_else(default_id);
-    let url = match options.advertise_url {
-        Some(url) => Advertise::given(&url),
-        None => Advertise::Listening(listening),
-    };
-    Settings {
-        id: options.id,
-        cluster_id,
-        members: Configuration {
-            voters: options.peers,
-            learners: BTreeMap::new(),
-        },
-        data_dir: options.data_dir,
-        bootstrap: options.bootstrap,
-        url,
-        mailbox: options.mailbox,
-        durability: options.durability,
-        segment_bytes: options.segment_bytes,
-        background_allocation: true,
-        limits: Limits {
-            retention,
-            ..Limits::default()
-        },
+#[cfg(test)]
+mod tests {
+    use std::future::ready;
+
+    use super::*;
+    use crate::node::{MIN_SEGMENT_BYTES, OptionsError, cluster_in};
+    use crate::raft::Configuration;
+
+    #[tokio::test]
+    async fn a_replica_outside_the_members_runs_only_if_it_joins() {
+        let directory = tempfile::tempdir().unwrap();
+        let any_port = "127.0.0.1:0".parse().unwrap();
+        let member = std::net::TcpListener::bind(any_port).unwrap();
+        let members = Configuration {
+            voters: [(1, member.local_addr().unwrap().to_string())].into(),
+            ..Configuration::default()
+        };
+        let settings = Settings {
+            bootstrap: true,
+            url: Advertise::Listening(any_port),
+            segment_bytes: MIN_SEGMENT_BYTES,
+            ..Settings::new(2, "test", members, directory.path().to_owned())
+        };
+        let run_briefly = |joins| {
+            let options = RunOptions {
+                listen: any_port,
+                peer_listen: any_port,
+                access: Access::default(),
+                insecure: false,
+                joins,
+                cluster_id_is_default: false,
+                http_runtime: None,
+            };
+            let env = Env::system().unwrap();
+            run(env, settings.clone(), options, Box::pin(ready(())))
+        };
+        let refused = run_briefly(false).await;
+        assert!(
+            matches!(
+                refused,
+                Err(NodeError::Options(OptionsError::NotInPeers(2)))
+            ),
+            "{refused:?}"
+        );
+
+        run_briefly(true).await.unwrap();
+        assert!(cluster_in(directory.path()).unwrap().is_some());
     }
 }

@@ -24,10 +24,10 @@ use super::peers::local::Local;
 use super::peers::transfers::Transfers;
 use super::peers::wire::Transfer;
 use super::peers::{Peers, given_peers, links};
+use super::settings::Settings;
 use super::settings::bounds::MAX_BATCH;
 use super::settings::bounds::MAX_WINDOW_BYTES;
 use super::settings::timing::LONGEST_ADVISED_TIMEOUT;
-use super::settings::{Settings, StartOptions};
 use super::shared::context::Context;
 use super::shared::metrics::LastingCounters;
 use super::shared::state::{Applied, Roster, View};
@@ -87,21 +87,8 @@ pub async fn start(
     settings: Settings,
     listener: Box<dyn Listener>,
 ) -> Result<Running, NodeError> {
-    start_with(env, settings, listener, StartOptions::default()).await
-}
-
-/// Like [`start`], with options.
-///
-/// # Errors
-/// Those of [`start`].
-pub async fn start_with(
-    env: Env,
-    settings: Settings,
-    listener: Box<dyn Listener>,
-    options: StartOptions,
-) -> Result<Running, NodeError> {
     let (name, lasting) = (ClusterName::Certain, LastingCounters::default());
-    start_as(env, settings, listener, &options, name, lasting).await
+    start_as(env, settings, listener, name, lasting).await
 }
 
 /// Where the cluster id in the settings comes from, and so whether it must be checked.
@@ -113,15 +100,15 @@ pub(super) enum ClusterName {
     FromDirectory,
 }
 
-/// Like [`start_with`], for a process that may start its node several times.
+/// Like [`start`], for a process that may start its node several times.
 pub(super) async fn start_as(
     env: Env,
-    settings: Settings,
+    mut settings: Settings,
     listener: Box<dyn Listener>,
-    options: &StartOptions,
     name: ClusterName,
     lasting: LastingCounters,
 ) -> Result<Running, NodeError> {
+    settings.bounds = settings.bounds.clamped();
     let mut seeds = StdRng::seed_from_u64(env.seed);
     let Opened {
         identity,
@@ -142,12 +129,12 @@ pub(super) async fn start_as(
     let needs = entry_missing_from_log(&chat, &restored);
     let cluster_id = identity.cluster_id.clone();
 
-    let (lanes, mailbox) = mailbox(settings.mailbox, options.bounds);
+    let (lanes, mailbox) = mailbox(settings.mailbox, settings.bounds);
     let context = Context::new(settings.id, env, lanes, lasting);
     context.shared.set_url(settings.id, url.clone());
     let known_ids = known_peers.directories().keys();
     context.shared.note_ids(known_ids.chain([&settings.id]));
-    context.shared.note_ids(&options.used_ids);
+    context.shared.note_ids(&settings.used_ids);
     let (transfers_tx, transfers) = mpsc::channel(TRANSFERS_CAPACITY);
     let (writer_tx, writer_queue) = mpsc::channel(APPENDS_CAPACITY);
     let channels = Channels::new(restored.hard_state.term, writer_tx, transfers);
@@ -156,12 +143,12 @@ pub(super) async fn start_as(
     // ⚠ Mix in the time: a node that restarts with the same seed must not repeat the numbers of its ReadIndex requests.
     let seed = seeds.random::<u64>() ^ now.as_nanos();
     let loss = if restored.restarted {
-        options.loss.after_restart(seed)
+        settings.loss.after_restart(seed)
     } else {
-        options.loss
+        settings.loss
     };
-    let config = raft_config(&settings, options);
-    let core_options = raft_options(options).keep_earlier_promise(earlier_promise);
+    let config = raft_config(&settings);
+    let core_options = raft_options(&settings).keep_earlier_promise(earlier_promise);
     let mut core = Raft::with_options(config, core_options, restored, seed, now);
     if let Some(to) = stale_copy {
         await_refill(&mut core, now, (to.term, to.index));
@@ -171,7 +158,7 @@ pub(super) async fn start_as(
         context: context.clone(),
         identity,
         data_dir: settings.data_dir.clone(),
-        timing: options.timing,
+        timing: settings.timing,
         loss,
         given_addresses,
         named_addresses: Mutex::default(),
@@ -187,7 +174,7 @@ pub(super) async fn start_as(
 
     let reader = log.reader();
     let check = log.check();
-    spawn_log_writer(&context, options, log, &ballast, writer_queue, lock)?;
+    spawn_log_writer(&context, &settings, log, &ballast, writer_queue, lock)?;
     let parts = Parts {
         context,
         cluster_id,
@@ -203,7 +190,7 @@ pub(super) async fn start_as(
         peers,
         listener,
     };
-    Ok(parts.spawn_actors(&settings, options))
+    Ok(parts.spawn_actors(&settings))
 }
 
 /// Opens the data directory on a thread that may block.
@@ -265,13 +252,13 @@ fn await_refill(core: &mut Raft, now: Time, (term, index): (Term, LogIndex)) {
 /// Starts the log writer on its own thread.
 fn spawn_log_writer(
     context: &Context,
-    options: &StartOptions,
+    settings: &Settings,
     mut log: Log,
     ballast: &Ballast,
     queue: mpsc::Receiver<Queued>,
     lock: DirectoryLock,
 ) -> Result<(), NodeError> {
-    let batch = options.bounds.batch_of_other_actors();
+    let batch = settings.bounds.batch_of_other_actors();
     log.limit_batches(batch);
     let writer = LogWriter {
         log,
@@ -382,7 +369,7 @@ impl Parts {
     }
 
     /// Connects the actors by their channels, and spawns them.
-    fn spawn_actors(self, settings: &Settings, options: &StartOptions) -> Running {
+    fn spawn_actors(self, settings: &Settings) -> Running {
         let (images_tx, images) = mpsc::channel(IMAGES_CAPACITY);
         let checkpoints = self.checkpoints(settings, images);
         let Parts {
@@ -402,7 +389,7 @@ impl Parts {
             reader: reader.clone(),
             ballast: self.ballast,
             context: context.clone(),
-            longest_wait: options.timing.longest_wait(),
+            longest_wait: settings.timing.longest_wait(),
             sending: BTreeMap::new(),
             arriving: None,
         };
@@ -415,7 +402,7 @@ impl Parts {
             applier::Channels {
                 work: channels.work,
                 requests: channels.requests,
-                batch: options.bounds.batch_of_other_actors().min(READS_CAPACITY),
+                batch: settings.bounds.batch_of_other_actors().min(READS_CAPACITY),
                 listeners: channels.listeners,
                 applied: channels.applied_tx,
                 compared: channels.compared_tx,
@@ -427,8 +414,8 @@ impl Parts {
             self.core,
             self.mailbox,
             reader,
-            Admission::new(&settings.limits, options.bounds),
-            LeaseNotes::new(local.data_dir.clone(), options.timing.promise_for_lease()),
+            Admission::new(&settings.limits, settings.bounds),
+            LeaseNotes::new(local.data_dir.clone(), settings.timing.promise_for_lease()),
             consensus::Channels {
                 peers: self.peers,
                 writer: channels.writer_tx,
@@ -459,11 +446,11 @@ impl Parts {
     }
 }
 
-fn raft_config(settings: &Settings, options: &StartOptions) -> Config {
-    let timing = options.timing;
+fn raft_config(settings: &Settings) -> Config {
+    let timing = settings.timing;
     // Shorten the messages with the batch: a follower syncs a long one in many steps, and seems stuck until the last.
     let batch = match settings.durability {
-        Durability::Fsync => options.bounds.batch,
+        Durability::Fsync => settings.bounds.batch,
         Durability::None => MAX_BATCH,
     };
     Config {
@@ -472,22 +459,22 @@ fn raft_config(settings: &Settings, options: &StartOptions) -> Config {
         heartbeat_interval: timing.heartbeat(),
         max_append_bytes: (MAX_APPEND_BYTES / MAX_BATCH * batch).max(SHORT_APPEND_BYTES),
         max_inflight_appends: MAX_INFLIGHT_APPENDS,
-        max_open_bytes: options.bounds.open_bytes + OPEN_DROP_BYTES,
+        max_open_bytes: settings.bounds.open_bytes + OPEN_DROP_BYTES,
         tail_bytes: settings.limits.raft_tail_bytes,
         max_pending_reads: MAX_PENDING_READS,
     }
 }
 
-fn raft_options(start: &StartOptions) -> Options {
+fn raft_options(settings: &Settings) -> Options {
     let options = Options::default()
-        .longest_election_timeout(start.timing.election_timeout().longest())
-        .limit_lease(start.timing.promise_for_lease())
+        .longest_election_timeout(settings.timing.election_timeout().longest())
+        .limit_lease(settings.timing.promise_for_lease())
         .wait_for_followers(MIN_FOLLOWER_TIMEOUT)
         .wait_for_late_votes(LONGEST_ADVISED_TIMEOUT)
-        .adapt_window(MAX_WINDOW_BYTES, start.timing.longest_wait())
+        .adapt_window(MAX_WINDOW_BYTES, settings.timing.longest_wait())
         .pace_spare_followers(SPARE_PACE)
         .announce_commits_after(ANNOUNCE_DELAY);
-    if start.leads_first {
+    if settings.leads_first {
         options.hasten_first_election(FIRST_ELECTION_INTERVAL)
     } else {
         options

@@ -9,9 +9,7 @@ use tokio::time::timeout;
 use super::handle::Node;
 use super::mailboxes::consensus::ClientInput;
 use super::shared::state::{Applied, Phase};
-use crate::http::{
-    Behind, LeaderInfo, MemberStatus, NodeStatus, PeerStatus, Refusal, StatusDetails,
-};
+use crate::http::{Behind, LeaderInfo, MemberStatus, NodeStatus, PeerStatus, Refusal};
 use crate::raft::{LogIndex, NodeId, Role};
 
 /// Why a replica cannot serve requests yet, or not any more.
@@ -63,7 +61,9 @@ impl Node {
             Role::PreCandidate => Role::Candidate,
             role => role,
         };
-        let members = self.0.context.shared.members();
+        let shared = &self.0.context.shared;
+        let members = shared.members();
+        let raft = shared.raft_details();
         Ok(NodeStatus {
             id: self.0.context.id,
             cluster_id: self.0.cluster_id.clone(),
@@ -82,7 +82,7 @@ impl Node {
                     id,
                     peer: peer.to_owned(),
                     voter: members.is_voter(id),
-                    url: self.0.context.shared.url(id),
+                    url: shared.url(id),
                 })
                 .collect(),
             peers: status
@@ -96,21 +96,29 @@ impl Node {
                 })
                 .collect(),
             digest: digest.to_string(),
+            next_id: Some(shared.next_id()),
+            used_ids: shared.used_ids(),
+            error: self.own_error(),
+            peer_errors: shared.peer_errors(),
+            vote: raft.vote,
+            pre_vote: raft.pre_vote,
+            election_timer_ms: raft.election_timer_ms,
+            log_terms: raft.log_terms,
+            discarded: raft.discarded,
+            // The HTTP server has the certificates, and sets these.
+            certificate_expiry_unix_s: None,
+            certificate_warning: None,
         })
     }
 
-    pub(super) fn report_details(&self) -> StatusDetails {
+    /// Says what is wrong with this replica, if anything.
+    fn own_error(&self) -> Option<String> {
         let shared = &self.0.context.shared;
         let disk = shared.health.check_disk(self.0.context.now()).err();
         let not_ready = self.check_state_and_membership().err();
         let errors = not_ready.iter().map(ToString::to_string);
         let errors: Vec<String> = errors.chain(disk.iter().map(ToString::to_string)).collect();
-        StatusDetails {
-            used_ids: shared.used_ids(),
-            error: (!errors.is_empty()).then(|| errors.join("; ")),
-            peer_errors: shared.peer_errors(),
-            raft: shared.raft_details(),
-        }
+        (!errors.is_empty()).then(|| errors.join("; "))
     }
 
     /// Fails if this replica has diverged, is an older copy, or is not a member. The status reports these errors to operators.

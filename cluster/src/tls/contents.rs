@@ -51,10 +51,9 @@ impl Contents {
         Self::read(&self.directory, &names)
     }
 
-    /// Returns a file, without the byte order mark that some editors add.
-    pub(super) fn bytes(&self, name: &str) -> &[u8] {
-        let bytes = &self.files[name];
-        bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes)
+    /// Returns a file without byte order marks. Some editors add one, so concatenated PEM files may have several.
+    pub(super) fn text(&self, name: &str) -> String {
+        String::from_utf8_lossy(&self.files[name]).replace('\u{feff}', "")
     }
 
     /// Returns the error for a file with the wrong content.
@@ -70,7 +69,7 @@ impl Contents {
         &self,
         name: &str,
     ) -> Result<Vec<CertificateDer<'static>>, CertsError> {
-        let text = separate_pem_sections(self.bytes(name));
+        let text = separate_pem_sections(&self.text(name));
         let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
         let found = found.ok().filter(|found| !found.is_empty());
         found.ok_or_else(|| self.invalid(name, "it has no whole certificate in the PEM format"))
@@ -87,14 +86,13 @@ impl Contents {
 
     pub(super) fn key(&self) -> Result<PrivateKeyDer<'static>, CertsError> {
         let why = "it has no private key in the PEM format, or the key has a password";
-        let text = separate_pem_sections(self.bytes(KEY));
+        let text = separate_pem_sections(&self.text(KEY));
         PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| self.invalid(KEY, why))
     }
 }
 
-/// Adds missing line breaks between concatenated PEM files, and removes byte order marks. The parser would skip a section.
-fn separate_pem_sections(pem: &[u8]) -> String {
-    let text = String::from_utf8_lossy(pem).replace('\u{feff}', "");
+/// Adds missing line breaks between concatenated PEM files. The parser would skip a section.
+fn separate_pem_sections(text: &str) -> String {
     let lines = text.split_inclusive(['\n', '\r']).map(|line| {
         if line.starts_with("-----END ") {
             line.replace("-----BEGIN ", "\n-----BEGIN ")

@@ -26,7 +26,6 @@ const BACKDATED: Duration = DAY.saturating_mul(7);
 
 /// Why certificates cannot be made or used. No message quotes a secret.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum CertsError {
     /// A file cannot be read.
     #[error(

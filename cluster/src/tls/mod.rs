@@ -12,7 +12,7 @@
 //! | `client` | the side of Telegraft's own clients |
 //! | `explain` | the causes of failed handshakes and refused files, in words |
 //!
-//! Replicas and Telegraft's clients check the one name [`REPLICA_NAME`], so a new address needs no new certificate.
+//! Replicas and Telegraft's clients check the one name `replica.telegraft`, so a new address needs no new certificate.
 
 mod client;
 mod contents;
@@ -37,7 +37,7 @@ use rustls::pki_types::ServerName;
 pub use token::Right;
 
 /// The name that every replica's certificate has.
-pub const REPLICA_NAME: &str = "replica.telegraft";
+const REPLICA_NAME: &str = "replica.telegraft";
 
 /// How long the other side may take for a handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);

@@ -11,7 +11,6 @@ const TOKEN_BYTES: std::ops::RangeInclusive<usize> = 16..=1024;
 
 /// What a token allows. A greater right includes the lesser one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Right {
     /// To use the chat, and to read the replicas' status and metrics.
     Chat,
@@ -40,7 +39,8 @@ impl std::fmt::Debug for Token {
 
 impl Token {
     pub(super) fn of(contents: &Contents, right: Right) -> Result<Token, CertsError> {
-        let token = contents.bytes(right.file()).trim_ascii();
+        let text = contents.text(right.file());
+        let token = text.as_bytes().trim_ascii();
         if TOKEN_BYTES.contains(&token.len()) && token.iter().all(u8::is_ascii_graphic) {
             return Ok(Token(token.to_vec()));
         }

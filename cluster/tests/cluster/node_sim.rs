@@ -27,7 +27,7 @@ use telegraft_cluster::http::{
     Backend, ChangeRefused, Consistency, MemberChange, NewSend, Refusal,
 };
 use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::{self, Advertise, Mailbox, Node, Settings, StartOptions};
+use telegraft_cluster::node::{self, Advertise, Mailbox, Node, Settings};
 use telegraft_cluster::raft::{Configuration, NodeId};
 use telegraft_cluster::testbed::sim::{LinkFaults, SimClock, SimDisk, SimNetwork, SimNode};
 use telegraft_cluster::time::Time;
@@ -92,10 +92,10 @@ impl Cluster {
     }
 
     async fn boot(&mut self, id: NodeId, bootstrap: bool) {
-        self.boot_with(id, bootstrap, StartOptions::default()).await;
+        self.boot_with(id, bootstrap, |_| {}).await;
     }
 
-    async fn boot_with(&mut self, id: NodeId, bootstrap: bool, options: StartOptions) {
+    async fn boot_with(&mut self, id: NodeId, bootstrap: bool, adjust: impl FnOnce(&mut Settings)) {
         let seed = self.seed.wrapping_mul(1_000_003).wrapping_add(id);
         let usual = (Duration::from_micros(100), Duration::from_millis(5));
         let latency = self
@@ -112,21 +112,18 @@ impl Cluster {
             seed,
             observer: None,
         };
-        let settings = Settings {
-            id,
-            cluster_id: "sim".to_owned(),
-            members: self.members.clone(),
-            data_dir: PathBuf::from("/data"),
+        let mut settings = Settings {
             bootstrap,
             url: Advertise::Url(format!("http://node{id}")),
             mailbox: self.mailbox,
-            durability: Durability::Fsync,
             segment_bytes: 1 << 20,
             background_allocation: false,
             limits: self.limits,
+            ..Settings::new(id, "sim", self.members.clone(), PathBuf::from("/data"))
         };
+        adjust(&mut settings);
         let listener = self.network.listen(id, &format!("node{id}:1"));
-        let running = node::start_with(env, settings, Box::new(listener), options)
+        let running = node::start(env, settings, Box::new(listener))
             .await
             .unwrap();
         self.nodes.insert(id, (running.node, process));
@@ -787,8 +784,9 @@ fn the_replica_that_leads_first_does_not_wait_for_an_election_timeout() {
         let mut cluster = Cluster::unstarted(1, 3, Mailbox::Lanes, node::Limits::default());
         let started = tokio::time::Instant::now();
         for id in 1..=3 {
-            let options = StartOptions::default().leads_first(id == 2);
-            cluster.boot_with(id, true, options).await;
+            cluster
+                .boot_with(id, true, |settings| settings.leads_first = id == 2)
+                .await;
         }
         assert_eq!(cluster.leader().await, 2);
         assert!(started.elapsed() < node::ELECTION_TIMEOUT);

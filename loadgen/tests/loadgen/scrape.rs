@@ -32,7 +32,7 @@ fn status(id: u64, role: &str, term: u64, leader: Option<u64>, last_index: u64) 
         first_index: 1,
         members: Vec::new(),
         peers: Vec::new(),
-        digest: String::new(),
+        ..NodeStatus::default()
     }
 }
 

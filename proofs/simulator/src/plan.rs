@@ -7,9 +7,8 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use telegraft_cluster::chat::SessionLimits;
 use telegraft_cluster::node::{
-    DEFAULT_MAILBOX_SIZE, Limits, MAX_BATCH, Mailbox, Retention, StartOptions,
+    Bounds, DEFAULT_MAILBOX_SIZE, Limits, MAX_BATCH, Mailbox, Retention,
 };
-use telegraft_cluster::raft::NodeId;
 use telegraft_cluster::testbed::sim::Cut;
 
 use crate::fault::{Disks, Fault, Shape, Target};
@@ -219,13 +218,13 @@ impl Plan {
         self.retain_messages.is_some() || self.retain_bytes.is_some()
     }
 
-    /// Returns the options of a node from its start with the number `life` on.
-    pub(crate) fn start_options(&self, node: NodeId, life: u32) -> StartOptions {
-        StartOptions::default()
-            .timing(self.timeouts.of(node, life).into())
-            .batch(self.batch)
-            .mailbox_size(self.mailbox_size)
-            .open_bytes(self.open_bytes.unwrap_or(usize::MAX))
+    /// Returns the bounds of the nodes' actors.
+    pub(crate) fn bounds(&self) -> Bounds {
+        Bounds {
+            batch: self.batch,
+            mailbox_size: self.mailbox_size,
+            open_bytes: self.open_bytes.unwrap_or(Bounds::default().open_bytes),
+        }
     }
 
     /// Returns the limits that the nodes run with.

@@ -390,14 +390,17 @@ impl World {
             .observer(id, life, Arc::clone(&disk), sim.clone());
         let is_observed = !self.is_left_behind(id) && !self.0.judge.is_void();
         let env = self.env(id, seed, is_observed.then_some(observer));
-        let settings = self.settings(id, bootstrap);
         let listener = self.0.network.listen(id, &address(id));
         let timeout = plan.timeouts.of(id, life);
         self.0
             .judge
             .log(|| format!("node {id} starts, life {life}, election timeout {timeout}"));
-        let options = plan.start_options(id, life);
-        let started = node::start_with(env, settings, Box::new(listener), options).await;
+        let settings = Settings {
+            bounds: plan.bounds(),
+            timing: timeout.into(),
+            ..self.settings(id, bootstrap)
+        };
+        let started = node::start(env, settings, Box::new(listener)).await;
         let up = Up {
             node: match started {
                 Ok(running) => running.node,
@@ -418,10 +421,6 @@ impl World {
     pub(crate) fn settings(&self, id: NodeId, bootstrap: bool) -> Settings {
         let plan = &self.0.plan;
         Settings {
-            id,
-            cluster_id: "sim".to_owned(),
-            members: self.0.members.clone(),
-            data_dir: PathBuf::from(DATA_DIR),
             bootstrap,
             url: Advertise::Url(format!("http://node{id}")),
             mailbox: plan.mailbox,
@@ -429,6 +428,7 @@ impl World {
             segment_bytes: plan.segment_bytes,
             background_allocation: false,
             limits: plan.limits(),
+            ..Settings::new(id, "sim", self.0.members.clone(), PathBuf::from(DATA_DIR))
         }
     }
 

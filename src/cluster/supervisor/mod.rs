@@ -15,7 +15,7 @@ pub(super) use orders::{ActionError, ActionRequest};
 pub(super) use speed::Speed;
 use steps::{Step, StepTracker};
 use telegraft_cluster::client::ReplicaClient;
-use telegraft_cluster::http::api::{FullStatus, MemberWanted};
+use telegraft_cluster::http::api::{MemberWanted, NodeStatus};
 use telegraft_cluster::local::{LocalCluster, LocalError};
 use telegraft_cluster::say;
 use telegraft_cluster::tls::ClientCerts;
@@ -127,24 +127,24 @@ impl<'a> Supervisor<'a> {
 
     /// Asks the running replicas for their status, and returns the responses in the order of their
     /// ids.
-    async fn fetch_statuses(&self) -> Vec<FullStatus> {
+    async fn fetch_statuses(&self) -> Vec<NodeStatus> {
         let mut requests = JoinSet::new();
         for replica in self.cluster.replicas() {
             if self.process_state(replica.id) == ProcessState::Running {
                 let client = self.client.clone();
-                requests.spawn(async move { client.full_status(&replica.url).await });
+                requests.spawn(async move { client.status(&replica.url).await });
             }
         }
-        let mut statuses: Vec<FullStatus> =
+        let mut statuses: Vec<NodeStatus> =
             requests.join_all().await.into_iter().flatten().collect();
-        statuses.sort_by_key(|full| full.answer.status.id);
+        statuses.sort_by_key(|status| status.id);
         statuses
     }
 
     /// Updates the view, and reports what the replicas have done since the last poll.
     async fn poll(&mut self) {
         let statuses = self.fetch_statuses().await;
-        let status_of = |id| statuses.iter().find(|full| full.answer.status.id == id);
+        let status_of = |id| statuses.iter().find(|status| status.id == id);
         let replicas = self
             .cluster
             .replicas()
@@ -169,7 +169,7 @@ impl<'a> Supervisor<'a> {
             }
             self.record_event(step.kind(), step.to_string());
         }
-        let statuses = statuses.iter().map(|full| &full.answer.status);
+        let statuses = statuses.iter();
         let leaders = statuses.filter(|status| status.role == "leader");
         let leader = leaders.max_by_key(|status| status.term);
         if self.args.page

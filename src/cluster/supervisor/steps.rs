@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use telegraft_cluster::http::api::{Discarded, FullStatus, Vote};
+use telegraft_cluster::http::api::{Discarded, NodeStatus, Vote};
 
 use super::events::EventKind;
 
@@ -94,11 +94,9 @@ pub(super) struct StepTracker(BTreeMap<u64, ShownSteps>);
 
 impl StepTracker {
     /// Returns the steps that are new in these responses.
-    pub(super) fn new_steps(&mut self, statuses: &[FullStatus]) -> Vec<Step> {
+    pub(super) fn new_steps(&mut self, statuses: &[NodeStatus]) -> Vec<Step> {
         let mut steps = Vec::new();
-        for full in statuses {
-            let status = &full.answer.status;
-            let raft = &full.details.raft;
+        for status in statuses {
             let id = status.id;
             let term = status.term;
             let shown = self.0.entry(id).or_default();
@@ -120,17 +118,17 @@ impl StepTracker {
             }
             if status.leader.is_some() {
                 shown.pre_vote_term = None;
-            } else if raft.pre_vote && shown.pre_vote_term != Some(term) {
+            } else if status.pre_vote && shown.pre_vote_term != Some(term) {
                 shown.pre_vote_term = Some(term);
                 steps.push(Step::AsksForPreVotes { id, term });
             }
-            if let Some(vote) = raft.vote
+            if let Some(vote) = status.vote
                 && shown.vote != Some(vote)
             {
                 shown.vote = Some(vote);
                 steps.push(Step::Votes { id, vote });
             }
-            if let Some(entries) = raft.discarded
+            if let Some(entries) = status.discarded
                 && shown.discarded != Some(entries)
             {
                 shown.discarded = Some(entries);
@@ -155,7 +153,7 @@ mod tests {
 
     use super::*;
 
-    fn status(id: u64, role: &str, term: u64, mut fields: Value) -> FullStatus {
+    fn status(id: u64, role: &str, term: u64, mut fields: Value) -> NodeStatus {
         for name in ["commit_index", "applied_index", "last_index", "first_index"] {
             fields[name] = json!(1);
         }
@@ -168,7 +166,7 @@ mod tests {
         serde_json::from_value(fields).unwrap()
     }
 
-    fn describe(steps: &mut StepTracker, statuses: &[FullStatus]) -> Vec<String> {
+    fn describe(steps: &mut StepTracker, statuses: &[NodeStatus]) -> Vec<String> {
         steps
             .new_steps(statuses)
             .iter()

@@ -2,7 +2,6 @@
 
 use serde::Serialize;
 use telegraft_cluster::http::NodeStatus;
-use telegraft_cluster::http::api::FullStatus;
 
 use super::events::Events;
 
@@ -27,7 +26,7 @@ pub(super) struct ReplicaView {
     pub(super) is_cut_off: bool,
     pub(super) is_split_off: bool,
     /// The replica's status; none if it does not answer.
-    pub(super) status: Option<FullStatus>,
+    pub(super) status: Option<NodeStatus>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -45,7 +44,7 @@ impl View {
             .replicas
             .iter()
             .find(|replica| Some(replica.id) == self.leader)?;
-        Some((&leader.url, &leader.status.as_ref()?.answer.status))
+        Some((&leader.url, leader.status.as_ref()?))
     }
 
     pub(in crate::cluster) fn leader_url(&self) -> Option<String> {

@@ -24,7 +24,6 @@ use crate::types::{LogIndex, NodeId, Term};
 
 /// A follower that lacks entries which it has acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct OlderCopy {
     /// The last entry that the follower had acknowledged.
     pub acknowledged: LogIndex,

@@ -39,7 +39,8 @@ fn follower(promise_ms: u64) -> Raft {
         round: 1,
     };
     let promise = Duration::from_millis(promise_ms);
-    core.step_promising(at(0), 2, Message { term: 1, body }, promise);
+    core.dispatch(at(0), 2, Message { term: 1, body }, promise)
+        .unwrap();
     sent(&mut core, at(0));
     core
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use super::Handler;
 use crate::chat::DigestAt;
 use crate::http::answer;
-use crate::http::api::{DigestAnswer, FullStatus, StatusAnswer, TIME_HEADER};
+use crate::http::api::{DigestAnswer, NodeStatus, TIME_HEADER};
 use crate::http::parameters::ReadRequest;
 use crate::http::problem::{self, Failure};
 use crate::http::read_answer::ReadAnswer;
@@ -63,13 +63,10 @@ impl Handler {
 
     /// Reports the state of this replica, and the members that it knows.
     pub(super) async fn status(&self) -> Result<Reply, Failure> {
-        let status = self.backend.status().await?;
-        let next_id = self.backend.next_id();
-        let status = FullStatus {
-            answer: StatusAnswer { status, next_id },
-            details: self.backend.status_details(),
+        let status = NodeStatus {
             certificate_expiry_unix_s: self.guard.certs().map(|it| it.expiry_unix_s()),
             certificate_warning: self.guard.certs().and_then(|it| it.warning()),
+            ..self.backend.status().await?
         };
         let mut reply = reply::json(200, &status);
         let now = SystemTime::now()

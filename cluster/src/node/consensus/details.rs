@@ -1,6 +1,7 @@
 //! What the status says about the core's vote, election timer and log.
 
-use crate::http::api::{Discarded, LogTerm, RaftDetails, Vote};
+use crate::http::api::{Discarded, LogTerm, Vote};
+use crate::node::shared::state::RaftDetails;
 use crate::raft::{Raft, Role};
 use crate::time::Time;
 

@@ -10,10 +10,11 @@ use crate::raft::NodeId;
 
 /// The message loss of a replica. By default, nothing is lost.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Loss {
+pub struct Loss {
     /// The probability that a message is lost, from 0 to 1.
-    pub(crate) share: f64,
-    pub(crate) seed: u64,
+    pub share: f64,
+    /// The seed that decides which messages are lost.
+    pub seed: u64,
 }
 
 impl Loss {

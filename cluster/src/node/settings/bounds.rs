@@ -18,13 +18,15 @@ pub(crate) const MAX_WINDOW_BYTES: usize = MAX_OPEN_BYTES;
 
 /// The bounds of a node's actors.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Bounds {
-    /// The most messages that the consensus actor takes at a wake-up.
-    pub(crate) batch: usize,
-    /// The most waiting client requests; more are refused with 503. A message with several writes counts once for each.
-    pub(crate) mailbox_size: usize,
-    /// The most open proposals of clients, in bytes.
-    pub(crate) open_bytes: usize,
+pub struct Bounds {
+    /// The most messages that the consensus actor takes at a wake-up, from 1 to [`MAX_BATCH`]. A smaller batch than that also
+    /// limits the entries in each fsync of the log.
+    pub batch: usize,
+    /// The most waiting client requests, from 1 to [`MAX_MAILBOX_SIZE`]; more are refused with 503. A message with several
+    /// writes counts once for each.
+    pub mailbox_size: usize,
+    /// The most open proposals of clients, in bytes, up to the default. Simulations lower it, so that short messages reach it.
+    pub open_bytes: usize,
 }
 
 impl Default for Bounds {
@@ -38,6 +40,15 @@ impl Default for Bounds {
 }
 
 impl Bounds {
+    /// Moves each bound into its allowed range.
+    pub(crate) fn clamped(self) -> Self {
+        Bounds {
+            batch: self.batch.clamp(1, MAX_BATCH),
+            mailbox_size: self.mailbox_size.clamp(1, MAX_MAILBOX_SIZE),
+            open_bytes: self.open_bytes.min(MAX_OPEN_BYTES),
+        }
+    }
+
     /// The most entries in one sync, and the most reads that the applier takes at once. The default batch limits neither: a
     /// follower that is behind catches up with thousands of entries in each sync.
     pub(crate) fn batch_of_other_actors(self) -> usize {

@@ -13,12 +13,11 @@ use crate::chat::SessionLimits;
 use crate::log::Durability;
 use crate::raft::{Configuration, NodeId};
 use advertise::Advertise;
-use bounds::{Bounds, MAX_BATCH, MAX_MAILBOX_SIZE, MAX_OPEN_BYTES};
+use bounds::Bounds;
 use timing::Timing;
 
 /// The default for the shortest election timeout. It lets a failover end within two seconds, even if the first election
 /// is split. A busy machine delays messages by far less than this.
-#[doc(hidden)]
 pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
 /// The default size of a log segment, in bytes. It takes a few seconds to fill at full speed, so the next
 /// segment is always ready in time.
@@ -50,7 +49,7 @@ pub enum Mailbox {
     Fifo,
 }
 
-/// The settings of [`start`](super::start).
+/// The settings of a replica, for [`start`](super::start) and [`run`](super::run).
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// The id of this replica.
@@ -76,6 +75,19 @@ pub struct Settings {
     pub background_allocation: bool,
     /// How much the node keeps in memory and remembers.
     pub limits: Limits,
+    /// How much the actors take at once, and how much may wait for them.
+    pub bounds: Bounds,
+    /// The election timeout and the heartbeat.
+    pub timing: Timing,
+    /// The emulated loss of the Raft messages that this replica sends.
+    pub loss: Loss,
+    /// Whether this replica starts the cluster's first election at once, instead of waiting for its election timeout.
+    ///
+    /// Only the program that has just created all data directories may set it: a replica cannot tell a new cluster from a
+    /// lost directory.
+    pub leads_first: bool,
+    /// The ids of past replicas that the data directory may not know. The status offers none of them for a new replica.
+    pub used_ids: Vec<NodeId>,
 }
 
 impl Settings {
@@ -94,72 +106,12 @@ impl Settings {
             segment_bytes: DEFAULT_SEGMENT_BYTES,
             background_allocation: true,
             limits: Limits::default(),
+            bounds: Bounds::default(),
+            timing: Timing::default(),
+            loss: Loss::default(),
+            leads_first: false,
+            used_ids: Vec::new(),
         }
-    }
-}
-
-/// The options of a node besides its [`Settings`], for [`start_with`](super::start_with) and
-/// [`RunBuilder::start_options`](super::RunBuilder::start_options).
-#[derive(Clone, Debug, Default)]
-#[must_use]
-pub struct StartOptions {
-    pub(super) leads_first: bool,
-    pub(super) bounds: Bounds,
-    pub(super) timing: Timing,
-    pub(super) loss: Loss,
-    pub(super) used_ids: Vec<NodeId>,
-}
-
-impl StartOptions {
-    /// Sets whether this replica starts the cluster's first election at once. By default, it waits for its election timeout.
-    ///
-    /// Only the program that has just created all data directories may ask for it: a replica cannot tell a new cluster from a
-    /// lost directory.
-    pub fn leads_first(mut self, leads_first: bool) -> Self {
-        self.leads_first = leads_first;
-        self
-    }
-
-    /// Sets the most messages that an actor takes at a wake-up, clamped to between 1 and [`MAX_BATCH`], which is the
-    /// default. A smaller batch than the default also limits the entries in each sync of the log.
-    pub fn batch(mut self, messages: usize) -> Self {
-        self.bounds.batch = messages.clamp(1, MAX_BATCH);
-        self
-    }
-
-    /// Sets the most client requests that wait for the consensus actor, clamped to between 1 and [`MAX_MAILBOX_SIZE`].
-    /// The default is [`DEFAULT_MAILBOX_SIZE`](super::DEFAULT_MAILBOX_SIZE).
-    pub fn mailbox_size(mut self, requests: usize) -> Self {
-        self.bounds.mailbox_size = requests.clamp(1, MAX_MAILBOX_SIZE);
-        self
-    }
-
-    /// Lowers the bound of open proposals, so that a simulation reaches it with short messages.
-    #[doc(hidden)]
-    pub fn open_bytes(mut self, bytes: usize) -> Self {
-        self.bounds.open_bytes = bytes.min(MAX_OPEN_BYTES);
-        self
-    }
-
-    /// Drops this share of the Raft messages that the replica sends, from 0 to 1.
-    #[doc(hidden)]
-    pub fn loss(mut self, share: f64, seed: u64) -> Self {
-        self.loss = Loss { share, seed };
-        self
-    }
-
-    /// Adds ids of past replicas that the data directory may not know. The status offers none of
-    /// them for a new replica.
-    #[doc(hidden)]
-    pub fn used_ids(mut self, ids: Vec<NodeId>) -> Self {
-        self.used_ids = ids;
-        self
-    }
-
-    /// Sets the election timeout and the heartbeat.
-    pub fn timing(mut self, timing: Timing) -> Self {
-        self.timing = timing;
-        self
     }
 }
 

@@ -41,7 +41,6 @@ pub struct ElectionTimeout {
 
 /// Why an election timeout or a heartbeat is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum TimingError {
     /// A part of the text is not a duration.
     #[error("{0:?} is not a duration: an election timeout is written as 150ms-300ms, or as 2s")]

@@ -9,11 +9,21 @@ use tokio::sync::{Notify, watch};
 use super::health::OwnHealth;
 use crate::chat::Digest;
 use crate::http::PeerError;
-use crate::http::api::RaftDetails;
+use crate::http::api::{Discarded, LogTerm, Vote};
 use crate::log::FreeSpace;
 use crate::raft::{LogIndex, Members, NodeId, Raft, Role, Term};
 
 const NO_PANIC: &str = "no holder of this lock panics";
+
+/// The core's vote, election timer and log, for the fields of [`NodeStatus`](crate::http::NodeStatus) with the same names.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RaftDetails {
+    pub(crate) vote: Option<Vote>,
+    pub(crate) pre_vote: bool,
+    pub(crate) election_timer_ms: Option<u64>,
+    pub(crate) log_terms: Vec<LogTerm>,
+    pub(crate) discarded: Option<Discarded>,
+}
 
 /// The current leader and this replica's role, as the consensus actor last published them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -45,7 +45,6 @@ impl Survivor {
     }
 
     /// Like [`Survivor::open`], for simulations.
-    #[doc(hidden)]
     pub fn open_in(env: Env, data_dir: &Path, segment_bytes: u64) -> Result<Survivor, NodeError> {
         let disk = env.disk.as_ref();
         let Some(identity) = Identity::of_replica(disk, data_dir)? else {

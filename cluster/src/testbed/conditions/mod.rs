@@ -28,7 +28,6 @@ pub const MAX_SYNC_TIME: Duration = Duration::from_millis(300);
 pub const MIN_BYTES_PER_S: u64 = 1_000_000;
 
 /// An emulated network takes a timer for each direction of a connection. Each is a file descriptor.
-#[doc(hidden)]
 pub const TIMERS_PER_CONNECTION: u32 = 2;
 
 /// The network and the disk that a replica pretends to have.
@@ -52,7 +51,6 @@ pub struct Network {
 }
 
 /// Extra delays for single links and one disk of a local cluster, in addition to its [`Conditions`].
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Uneven {
     /// The extra round-trip time of the connections from one replica to another.
@@ -63,13 +61,8 @@ pub struct Uneven {
 
 impl Conditions {
     /// Wraps the transport and the disk of `env`, so that they have these conditions.
-    pub fn apply(self, env: &mut Env) {
-        self.apply_with(BTreeMap::new(), env);
-    }
-
-    /// Like [`apply`](Self::apply), and adds extra round-trip time to the connections to the addresses in `round_trips`.
-    #[doc(hidden)]
-    pub fn apply_with(self, round_trips: BTreeMap<String, Duration>, env: &mut Env) {
+    /// The connections to the addresses in `round_trips` get that much extra round-trip time.
+    pub fn apply(self, round_trips: BTreeMap<String, Duration>, env: &mut Env) {
         if self.network != Network::default() || !round_trips.is_empty() {
             env.transport = Arc::new(SlowTransport::new(
                 self.network,

@@ -130,9 +130,9 @@ impl LocalCluster {
                     met.insert(voter.id, self.met_by(voter.id));
                 }
             } else if let Some(url) = &voter.url
-                && let Ok(status) = self.client.full_status(url).await
+                && let Ok(status) = self.client.status(url).await
             {
-                met.insert(voter.id, status.details.used_ids);
+                met.insert(voter.id, status.used_ids);
             }
         }
         met

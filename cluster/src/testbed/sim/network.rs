@@ -150,13 +150,11 @@ impl SimNetwork {
     }
 
     /// Limits the bytes that each connection carries in a millisecond, in each direction. None lifts the limit.
-    #[doc(hidden)]
     pub fn set_bandwidth(&self, bytes_per_ms: Option<NonZeroUsize>) {
         self.lock().bytes_per_ms = bytes_per_ms;
     }
 
     /// Like [`set_bandwidth`](Self::set_bandwidth), for the bytes from one node to the other. None ends the exception.
-    #[doc(hidden)]
     pub fn set_link_bandwidth(&self, from: NodeId, to: NodeId, bytes_per_ms: Option<NonZeroUsize>) {
         self.lock()
             .link_bytes_per_ms

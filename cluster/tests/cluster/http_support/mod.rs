@@ -168,6 +168,7 @@ impl Backend for Fake {
             members: Vec::new(),
             peers: Vec::new(),
             digest: Digest(0xabc).to_string(),
+            ..NodeStatus::default()
         })
     }
 

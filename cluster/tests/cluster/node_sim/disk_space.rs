@@ -275,8 +275,9 @@ fn a_leader_whose_slow_disk_lets_all_disks_fill_hands_over() {
 async fn with_few_open_proposals() -> (Cluster, NodeId) {
     let mut cluster = Cluster::unstarted(1, 3, Mailbox::Lanes, node::Limits::default());
     for id in 1..=3 {
-        let options = StartOptions::default().open_bytes(1 << 20);
-        cluster.boot_with(id, true, options).await;
+        cluster
+            .boot_with(id, true, |settings| settings.bounds.open_bytes = 1 << 20)
+            .await;
     }
     cluster.create_lobby().await;
     let leader = cluster.leader().await;

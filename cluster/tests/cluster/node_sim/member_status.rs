@@ -113,7 +113,7 @@ fn a_replica_without_a_leader_refuses_another_cluster_that_adds_it() {
         cluster.boot(4, false).await;
         assert_eq!(cluster.end_of(1).await, None);
         assert_eq!(cluster.nodes[&4].0.status().await.unwrap().leader, None);
-        let errors = cluster.nodes[&1].0.status_details().peer_errors;
+        let errors = cluster.nodes[&1].0.status().await.unwrap().peer_errors;
         assert!(errors[0].error.contains("1 is not a member"), "{errors:?}");
     });
 }
@@ -176,7 +176,7 @@ fn a_leader_that_has_diverged_unnoticed_blames_nobody_and_is_outvoted() {
         sleep(A_WHILE).await;
         // One replica stands against one.
         assert!(cluster.nodes[&wrong].0.leads() && cluster.diverged().is_empty());
-        let errors = cluster.nodes[&wrong].0.status_details().peer_errors;
+        let errors = cluster.nodes[&wrong].0.status().await.unwrap().peer_errors;
         assert!(
             errors.iter().any(|peer| peer.error.contains("differs")),
             "{errors:?}"

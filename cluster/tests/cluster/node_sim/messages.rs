@@ -53,7 +53,12 @@ fn the_share_of_lost_messages_is_the_given_one_in_both_directions() {
         let mut cluster = Cluster::unstarted(1, 3, Mailbox::Lanes, node::Limits::default());
         for id in 1..=3 {
             cluster
-                .boot_with(id, true, StartOptions::default().loss(0.2, 1))
+                .boot_with(id, true, |settings| {
+                    settings.loss = node::Loss {
+                        share: 0.2,
+                        seed: 1,
+                    }
+                })
                 .await;
         }
         let leader = cluster.leader().await;
@@ -87,8 +92,13 @@ fn each_start_of_a_replica_loses_other_messages() {
             cluster.crash(follower);
             // A new process draws its own seed, but its launcher repeats the seed of the loss.
             cluster.seed += 1;
-            let options = StartOptions::default().loss(0.1, 1);
-            cluster.boot_with(follower, false, options).await;
+            let loss = node::Loss {
+                share: 0.1,
+                seed: 1,
+            };
+            cluster
+                .boot_with(follower, false, |settings| settings.loss = loss)
+                .await;
             first_losses.push(first_loss(&cluster.nodes[&follower].0).await);
         }
         // The quartiles of this geometric distribution are 3 and 14.

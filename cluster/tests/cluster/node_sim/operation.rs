@@ -24,8 +24,14 @@ impl Cluster {
         self.nodes[&id].0.status().await.unwrap().first_index
     }
 
-    fn error_of(&self, id: NodeId) -> String {
-        self.nodes[&id].0.status_details().error.unwrap_or_default()
+    async fn error_of(&self, id: NodeId) -> String {
+        self.nodes[&id]
+            .0
+            .status()
+            .await
+            .unwrap()
+            .error
+            .unwrap_or_default()
     }
 
     /// Sends long messages to the only replica until its disk is full. Returns how many were acknowledged.
@@ -54,7 +60,7 @@ fn a_follower_that_stores_nothing_keeps_the_leaders_log_for_a_minute_at_most() {
         }
         sleep(Duration::from_secs(50)).await;
         assert_eq!(cluster.first_index(leader).await, 1);
-        let seen = cluster.nodes[&leader].0.status_details().peer_errors;
+        let seen = cluster.nodes[&leader].0.status().await.unwrap().peer_errors;
         assert!(seen[0].id == stuck && seen[0].error.contains("stored nothing"));
         sleep(Duration::from_secs(15)).await;
         assert!(cluster.first_index(leader).await > 50);
@@ -128,7 +134,7 @@ fn a_replica_that_leads_again_still_notices_an_older_copy() {
         cluster.disks.insert(restored, Arc::clone(&copy));
         cluster.boot(restored, false).await;
         sleep(Duration::from_secs(3)).await;
-        assert!(cluster.error_of(restored).contains("older copy"));
+        assert!(cluster.error_of(restored).await.contains("older copy"));
 
         // Together, the two replicas that lack messages would be a majority.
         cluster.crash(leader);
@@ -144,7 +150,7 @@ fn a_replica_that_leads_again_still_notices_an_older_copy() {
         let bodies = cluster.bodies(restored, Consistency::Linearizable, 0).await;
         assert_eq!(bodies.len(), 40);
         sleep(Duration::from_secs(1)).await;
-        assert_eq!(cluster.error_of(restored), "");
+        assert_eq!(cluster.error_of(restored).await, "");
         cluster.crash(cluster.leader().await);
         cluster.write(send("it votes again"), None).await;
     });

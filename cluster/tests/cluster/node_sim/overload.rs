@@ -97,8 +97,9 @@ fn a_disk_that_syncs_each_entry_stores_only_writes_that_are_acknowledged() {
     simulate(async {
         let mut cluster = Cluster::unstarted(1, 1, Mailbox::Lanes, node::Limits::default());
         cluster.slow_disks.insert(1, 20 * MS);
-        let options = StartOptions::default().batch(1);
-        cluster.boot_with(1, true, options).await;
+        cluster
+            .boot_with(1, true, |settings| settings.bounds.batch = 1)
+            .await;
         cluster.create_lobby().await;
         check_overload(&cluster.nodes[&1].0, 100, 50).await;
     });
@@ -280,7 +281,7 @@ fn a_closed_loop_that_fits_its_deadline_gets_every_fsync_and_no_refusal() {
             let mut cluster = Cluster::unstarted(1, 1, Mailbox::Lanes, node::Limits::default());
             cluster.slow_disks.insert(1, fsync_ms * MS);
             cluster
-                .boot_with(1, true, StartOptions::default().batch(1))
+                .boot_with(1, true, |settings| settings.bounds.batch = 1)
                 .await;
             cluster.create_lobby().await;
             let attempts = closed_loop(&cluster.nodes[&1].0, 100, clients, 20).await;

@@ -18,8 +18,8 @@ impl Cluster {
 
     pub(super) async fn boot_with_timeout(&mut self, id: NodeId, timeout: &str) {
         let timeout: ElectionTimeout = timeout.parse().unwrap();
-        let options = StartOptions::default().timing(timeout.into());
-        self.boot_with(id, true, options).await;
+        self.boot_with(id, true, |settings| settings.timing = timeout.into())
+            .await;
     }
 
     /// Kills the processes of some replicas, and starts them again at once.
@@ -133,7 +133,10 @@ fn rare_heartbeats_make_no_follower_look_unwell() {
         cluster.create_lobby().await;
         for _ in 0..50 {
             sleep(100 * MS).await;
-            assert_eq!(cluster.nodes[&leader].0.status_details().peer_errors, []);
+            assert_eq!(
+                cluster.nodes[&leader].0.status().await.unwrap().peer_errors,
+                []
+            );
         }
     });
 }

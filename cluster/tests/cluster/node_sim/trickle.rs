@@ -49,7 +49,7 @@ fn the_status_blames_a_slow_link_and_no_disk() {
             sleep(200 * MS).await;
             cluster.clog(leader, &[slow], bytes_per_ms, 1);
             sleep(2500 * MS).await;
-            let seen = cluster.nodes[&leader].0.status_details().peer_errors;
+            let seen = cluster.nodes[&leader].0.status().await.unwrap().peer_errors;
             let error = &seen.iter().find(|peer| peer.id == slow).unwrap().error;
             assert!(
                 error.contains("its link is too slow") && !error.contains("disk"),

@@ -41,8 +41,8 @@ pub(super) async fn has_disturbed(run: &Run, audited: &Audited, urls: &[String])
 }
 
 async fn is_still_full(client: &ReplicaClient, url: &str) -> bool {
-    let status = client.full_status(url).await;
-    let error = status.ok().and_then(|status| status.details.error);
+    let status = client.status(url).await;
+    let error = status.ok().and_then(|status| status.error);
     error.is_some_and(|error| error.contains(FULL_DISK_ERROR))
 }
 

@@ -420,15 +420,15 @@ impl<'a> World<'a> {
         if self.plan.seed % 30 >= 20 {
             options = options.adapt_window(1_000, config.election_timeout * 3 / 4);
         }
-        let mut core = Raft::with_options(config, options, restored, seed, local);
         // In every other schedule, followers that no majority needs get their entries later, and commits are announced.
         if self.plan.seed % 2 == 1 {
-            core.announce_commits_after(self.plan.config.heartbeat_interval / 10);
-            core.pace_spare_followers(SparePace {
+            options = options.announce_commits_after(self.plan.config.heartbeat_interval / 10);
+            options = options.pace_spare_followers(SparePace {
                 delay: self.plan.config.heartbeat_interval / 4,
                 bytes_per_second: NonZeroU32::new(10_000),
             });
         }
+        let core = Raft::with_options(config, options, restored, seed, local);
         let node = self.node(id);
         node.core = Some(core);
         self.wake_by(id, now);

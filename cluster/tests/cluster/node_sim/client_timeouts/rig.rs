@@ -7,7 +7,7 @@ use std::time::Duration;
 use telegraft_cluster::chat::{Answer, Page, Query};
 use telegraft_cluster::env::Transport;
 use telegraft_cluster::http::{Backend, Consistency, SimServer};
-use telegraft_cluster::node::{Limits, Mailbox, Node, StartOptions};
+use telegraft_cluster::node::{Limits, Mailbox, Node};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -76,12 +76,14 @@ impl Rig {
         let mut cluster = Cluster::unstarted(1, 2, Mailbox::Lanes, Limits::default());
         cluster.network.keep_text(false);
         for id in [1, 2] {
-            let mut options = StartOptions::default();
             if bottleneck == Bottleneck::Disk {
                 cluster.slow_disks.insert(id, SECOND / CAPACITY);
-                options = options.batch(1);
+                cluster
+                    .boot_with(id, true, |settings| settings.bounds.batch = 1)
+                    .await;
+            } else {
+                cluster.boot(id, true).await;
             }
-            cluster.boot_with(id, true, options).await;
         }
         cluster.create_lobby().await;
         cluster.settled().await;

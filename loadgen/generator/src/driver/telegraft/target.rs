@@ -313,8 +313,7 @@ mod tests {
                     url: address(id),
                 })
                 .collect(),
-            peers: Vec::new(),
-            digest: String::new(),
+            ..NodeStatus::default()
         };
         Target {
             url: url.to_owned(),
