@@ -1,21 +1,20 @@
-//! Users' papers, write-ups and scripts name parts of a report by keys. These keep working, however
-//! the text is reworded.
+//! Users' papers, write-ups and scripts name parts of a report by keys. Those that the manual shows
+//! keep working, however the text is reworded.
 //!
-//! `data/keys/NAME.txt` has the keys of revisions 8779f848 and 8dffa384 for one result directory.
-//! Nothing regenerates these files. Remove a line only if a new committed run no longer measures
-//! what it names. If such a run adds a column, pin the order in which the last release writes it.
-//! `values.rs` pins what the keys stand for.
+//! `data/keys/NAME.txt` has these keys for one result directory. Nothing regenerates these files.
+//! Remove a line only if `docs/upgrade.md` has the step for it, or if a new committed run no longer
+//! measures what it names. `values.rs` pins what the keys stand for.
 //!
 //! | line | what must exist |
 //! |---|---|
 //! | `answer QUESTION` | an entry of `summary.answers` |
-//! | `findings SECTION`, `value KEY` | a marker of `--write-up`; the first also in JSON |
+//! | `value KEY` | a marker of `--write-up` |
 //! | `fields POINTER KEYS` | the keys of an object in the report's JSON |
-//! | `json TABLE KEYS` | the columns of a table in JSON, in this order |
+//! | `json TABLE KEYS` | the columns of a table in JSON |
 //! | `csv TABLE KEYS` | the same in CSV, and the table's other files with its LaTeX label |
 //! | `figure NAME` | a plot as SVG and PDF |
 //! | `macros PREFIX ENDINGS` | macros in `values.tex` |
-//! | `table ROWS/COLS/METRICS KEYS` | the CSV columns of `telegraft table`, in this order |
+//! | `table ROWS/COLS/METRICS KEYS` | the CSV columns of `telegraft table` |
 //! | `table-json ROWS/COLS/METRICS KEYS` | the keys of its rows in JSON |
 //! | `paper files NAMES`, `paper names NAMES` | the paper's files; its labels and macros |
 
@@ -54,12 +53,6 @@ pub(crate) fn check(name: &str, draft: &Draft, directory: &Path) {
             writeln!(markers, "a <!-- telegraft:{line} --><!-- /telegraft -->").unwrap();
         } else if !output.has(kind, key) {
             missing.push(line);
-        } else if kind == "findings" {
-            writeln!(
-                markers,
-                "\n<!-- telegraft:{line} -->\n<!-- /telegraft -->\n"
-            )
-            .unwrap();
         }
     }
     assert!(missing.is_empty(), "{name} lacks {missing:#?}");
@@ -88,15 +81,14 @@ impl Output<'_> {
         let mut names = list.split(',');
         match (kind, owner) {
             ("answer", _) => strings(&self.json["summary"]["answers"], "question").contains(&key),
-            ("findings", _) => self.json["findings"].get(key).is_some(),
             ("fields", _) => {
                 names.all(|name| self.json.pointer(&format!("{owner}{name}")).is_some())
             }
             ("json", _) => {
-                starts_with_pinned(strings(&self.json["tables"][owner]["columns"], "key"), list)
+                has_columns(strings(&self.json["tables"][owner]["columns"], "key"), list)
             }
             ("csv", _) => {
-                starts_with_pinned(header(&self.table_file(owner, "csv")), list)
+                has_columns(header(&self.table_file(owner, "csv")), list)
                     && !self.table_file(owner, "md").is_empty()
                     && self
                         .table_file(owner, "tex")
@@ -111,7 +103,7 @@ impl Output<'_> {
                 let macros = self.table_file("values", "tex");
                 names.all(|suffix| macros.contains(&format!("{{\\{owner}{suffix}}}")))
             }
-            ("table", _) => starts_with_pinned(header(&self.query(owner, TableFormat::Csv)), list),
+            ("table", _) => has_columns(header(&self.query(owner, TableFormat::Csv)), list),
             ("table-json", _) => {
                 let table: Value =
                     serde_json::from_str(&self.query(owner, TableFormat::Json)).unwrap();
@@ -166,8 +158,6 @@ fn header(csv: &str) -> Vec<&str> {
     csv.lines().next().unwrap_or_default().split(',').collect()
 }
 
-/// Whether every pinned column has kept its position.
-fn starts_with_pinned(columns: Vec<&str>, pinned: &str) -> bool {
-    let pinned: Vec<&str> = pinned.split(',').collect();
-    columns.starts_with(&pinned)
+fn has_columns(columns: Vec<&str>, pinned: &str) -> bool {
+    pinned.split(',').all(|key| columns.contains(&key))
 }

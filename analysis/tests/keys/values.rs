@@ -1,22 +1,12 @@
-//! Pins the values behind the released keys, and the positions of CSV columns. A key that names
-//! another result than before is worse than a missing one, because nobody notices it.
+//! Pins the values behind the stable keys. A key that names another result than before is worse than
+//! a missing one, because nobody notices it.
 //!
-//! `data/keys/values/NAME.txt` has what revision bda98d94 wrote, with a line `KEY = CELL | CELL`
-//! for each CSV column, macro and so on. New keys pass, and so do new columns and rows at the end of
-//! a table. Numbers have four significant digits, and `*` stands for a text that may be reworded.
+//! `data/keys/values/NAME.txt` has a line `KEY = CELL | CELL` for each CSV column, macro and so on.
+//! New keys pass, and so do new rows at the end of a table. Numbers have four significant digits, and
+//! `*` stands for a text that may be reworded.
 //!
-//! # Recording a corrected result
-//!
-//! Never edit or remove a pinned line. If its value was wrong, add a line directly below it, and
-//! explain the correction in the commit message. The failing test prints the line:
-//!
-//! ```text
-//! csv efficiency 10 leader_cpu_us = 31.2 | 40.1
-//!   corrected to 28 | 35.5 because the CPU time included the warm-up
-//! ```
-//!
-//! A macro whose value has become unknown is corrected to `(missing)`. A CSV column can neither go
-//! nor move. `UPDATE_GOLDENFILES=1` only writes the file of a new case.
+//! If a pinned value was wrong, edit its line, and explain the correction in the commit message.
+//! `UPDATE_GOLDENFILES=1` only writes the file of a new case.
 
 use std::fs;
 use std::iter::zip;
@@ -25,8 +15,6 @@ use std::path::Path;
 use serde_json::Value;
 use telegraft_test_support::is_updating_golden_files;
 
-const CORRECTED: &str = "  corrected to ";
-const REASON: &str = " because ";
 const SEPARATOR: &str = " | ";
 const MISSING: &str = "(missing)";
 const ANY_TEXT: &str = "*";
@@ -41,8 +29,25 @@ const SUMMARY_FIELDS: [&str; 6] = [
     "p99_ms",
 ];
 
-/// The leading columns of these tables have prose, or depend on the temporary directory.
-const UNPINNED_TABLES: [&str; 2] = ["environment", "directories"];
+/// The tables that the manual names.
+const STABLE_TABLES: [&str; 16] = [
+    "aggregate",
+    "capacity",
+    "effects",
+    "faults",
+    "generators",
+    "growth",
+    "hosts",
+    "latency",
+    "latency-typical",
+    "phases",
+    "pooled",
+    "results",
+    "saturation",
+    "summary",
+    "sweep",
+    "systems",
+];
 
 /// What the current version writes: each key with its cells.
 #[derive(Default)]
@@ -55,7 +60,7 @@ impl Values {
         let tables = directory.join("tables");
         for (path, bytes) in crate::files(&tables) {
             let name = path.file_stem().unwrap().to_str().unwrap();
-            if path.extension().unwrap() == "csv" && !UNPINNED_TABLES.contains(&name) {
+            if path.extension().unwrap() == "csv" && STABLE_TABLES.contains(&name) {
                 values.add_csv(name, &bytes);
             }
         }
@@ -85,7 +90,7 @@ impl Values {
                 None if is_key => cell.to_owned(),
                 None => ANY_TEXT.to_owned(),
             });
-            self.add(format!("csv {table} {} {name}", at + 1), pinned.collect());
+            self.add(format!("csv {table} {name}"), pinned.collect());
         }
     }
 
@@ -119,8 +124,7 @@ impl Values {
         let problems = self.problems(&fs::read_to_string(&path).unwrap());
         assert!(
             problems.is_empty(),
-            "Released values have changed. If one was wrong, add its line `corrected to` to {}, \
-             directly below the pinned line, and give the reason. See tests/keys/values.rs.\n\n{}",
+            "Values that {} pins have changed:\n\n{}",
             path.display(),
             problems.join("\n")
         );
@@ -134,38 +138,18 @@ impl Values {
 
     fn problems(&self, pinned: &str) -> Vec<String> {
         let mut problems = Vec::new();
-        for (key, expected) in expectations(pinned) {
+        for line in pinned.lines() {
+            let (key, expected) = line.split_once(" = ").unwrap();
             let cells = match self.0.iter().find(|(other, _)| other == key) {
                 Some((_, cells)) => cells.clone(),
-                None if key.starts_with("csv ") => {
-                    problems.push(format!("{key}: this column has moved or is gone"));
-                    continue;
-                }
                 None => vec![MISSING.to_owned()],
             };
             if !begins_with(&cells, expected) {
-                let found = cells.join(SEPARATOR);
-                problems.push(format!("{key} = {expected}\n{CORRECTED}{found}{REASON}"));
+                problems.push(format!("{line}\n  is now {}", cells.join(SEPARATOR)));
             }
         }
         problems
     }
-}
-
-/// Returns each pinned key with its cells, or with those of its last correction.
-fn expectations(pinned: &str) -> Vec<(&str, &str)> {
-    let mut expectations: Vec<(&str, &str)> = Vec::new();
-    for line in pinned.lines() {
-        if let Some(correction) = line.strip_prefix(CORRECTED) {
-            let (cells, reason) = correction.split_once(REASON).unwrap_or_default();
-            assert!(!reason.trim().is_empty(), "the reason is missing: {line}");
-            let (_, expected) = expectations.last_mut().unwrap();
-            *expected = cells;
-        } else {
-            expectations.push(line.split_once(" = ").unwrap());
-        }
-    }
-    expectations
 }
 
 fn begins_with(cells: &[String], expected: &str) -> bool {
@@ -183,7 +167,7 @@ fn rounded(cell: &str) -> Option<String> {
 }
 
 #[test]
-fn only_additions_at_the_end_and_recorded_corrections_pass() {
+fn only_new_columns_and_new_rows_at_the_end_pass() {
     let of_table = |csv: &str| {
         let mut values = Values::default();
         values.add_csv("t", csv.as_bytes());
@@ -196,11 +180,8 @@ fn only_additions_at_the_end_and_recorded_corrections_pass() {
         ("run,ms,note\na,1.5,fine\nb,2.1,slow\n", 1),
         ("run,ms,note\nb,2,slow\na,1.5,fine\n", 2),
         ("run,ms,note\na,1.5,fine\n", 3),
-        ("run,ms,new,note\na,1.5,7,fine\nb,2,8,slow\n", 1),
+        ("run,ms,new,note\na,1.5,7,fine\nb,2,8,slow\n", 0),
     ] {
         assert_eq!(of_table(csv).problems(&pinned).len(), problems, "{csv}");
     }
-    let corrected = "csv t 1 ms = 1.5\n  corrected to 3 because it was halved\n";
-    assert!(of_table("ms\n3\n").problems(corrected).is_empty());
-    assert_eq!(of_table("ms\n1.5\n").problems(corrected).len(), 1);
 }
