@@ -9,7 +9,6 @@ the results to compare together with `paired` and `pooled` in the same directory
 - The typical trial and the ratio of each pair, with their intervals.
 - The paired t-test on the logarithms of 2,000 samples of pairs: the ratio, its interval and p.
 - The pooled rates of 2,000 pairs of samples with stalls, and their ratios with and without pairs.
-- Holm's correction: examples from the literature or calculated by hand, and 500 random tables.
 - Percentiles of merged histograms: they must match the order statistic ceil(q x n) of all latencies
   within the histograms' precision of 0.1 %.
 
@@ -30,7 +29,6 @@ from scipy import stats
 
 SEED = 20_260_301
 PAIRS = 2_000
-TABLES = 500
 MERGED = 100
 
 # The largest absolute and relative errors of p-values. Both must hold.
@@ -42,24 +40,6 @@ RELATIVE = 1e-9
 HISTOGRAM = 1e-3
 
 PER_MILLE = [1, 100, 500, 900, 950, 990, 999, 1000]
-
-# p-values, the adjusted p-values, and the tolerance, which depends on the printed digits.
-HOLM = [
-    # Calculated by hand: 0.005 x 4, 0.01 x 3, 0.03 x 2, and 0.04, which may not be below 0.06.
-    ([0.01, 0.04, 0.03, 0.005], [0.03, 0.06, 0.06, 0.02], 1e-15),
-    # Examples with ties, with products above 1, and without rows.
-    ([0.02, 0.02, 0.02], [0.06, 0.06, 0.06], 1e-15),
-    ([0.6, 0.7, 1.0], [1.0, 1.0, 1.0], 1e-15),
-    ([], [], 0.0),
-    # Benjamini & Hochberg (J. R. Statist. Soc. B 57, 1995, section 4): 15 hypotheses about
-    # thrombolysis. Holm's procedure rejects the same three as Bonferroni's.
-    (
-        [0.0001, 0.0004, 0.0019, 0.0095, 0.0201, 0.0278, 0.0298, 0.0344, 0.0459, 0.3240, 0.4262,
-         0.5719, 0.6528, 0.7590, 1.0],
-        [0.0015, 0.0056, 0.0247, 0.1140, 0.2211, 0.2780, 0.2780, 0.2780, 0.3213] + [1.0] * 6,
-        1e-12,
-    ),
-]
 
 
 class Check:
@@ -258,38 +238,6 @@ def estimate(what, found, value, low, high):
         yield close(f"{what}: interval", found["high"], high)
 
 
-def holm(p):
-    """Holm's correction as defined in his paper: a hypothesis is rejected at level alpha if it and
-    all hypotheses with smaller p-values pass their thresholds. The adjusted p-value is the lowest
-    such alpha."""
-    m = len(p)
-    order = np.argsort(p, kind="stable")
-    sorted_p = np.asarray(p)[order]
-    adjusted = np.empty(m)
-    for at in range(m):
-        adjusted[order[at]] = min(1.0, max((m - j) * sorted_p[j] for j in range(at + 1)))
-    return adjusted.tolist()
-
-
-def ask_holm(check, random):
-    def each(what, found, expected, tolerance):
-        yield f"{what}: rows", len(found), len(expected), len(found) == len(expected), 0.0
-        for one, other in zip(found, expected):
-            error = abs(one - other)
-            yield what, one, other, error <= tolerance, error
-
-    for p, expected, tolerance in HOLM:
-        check.ask(
-            {"holm": p},
-            lambda found, e=expected, t=tolerance: each("Holm's examples", found, e, t),
-        )
-    for _ in range(TABLES):
-        p = (10 ** random.uniform(-6, 0, size=int(random.integers(1, 80)))).tolist()
-        check.ask(
-            {"holm": p}, lambda found, e=holm(p): each("Holm's random tables", found, e, 1e-15)
-        )
-
-
 def ask_percentiles(check, random):
     for _ in range(MERGED):
         parts = []
@@ -319,7 +267,6 @@ def main():
     print(f"NumPy {np.__version__}, SciPy {scipy.__version__}, seed {SEED}")
     ask_student(check, random)
     ask_pairs(check, random)
-    ask_holm(check, random)
     ask_percentiles(check, random)
     paired = Check(os.path.join(os.path.dirname(check.program), "paired"))
     ask_paired(paired, random)

@@ -12,7 +12,7 @@ use std::process::ExitCode;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
-use telegraft_analysis::stats::{Estimate, holm, ratio, student, typical, welch};
+use telegraft_analysis::stats::{Estimate, ratio, student, typical, welch};
 use telegraft_loadgen::results::{LatencyUs, add, latency_histogram};
 
 #[derive(Deserialize)]
@@ -24,8 +24,6 @@ enum Question {
     Typical(Vec<f64>),
     /// The ratio of the geometric means of two samples.
     Ratio { of: Vec<f64>, to: Vec<f64> },
-    /// The adjusted p-values of a table.
-    Holm(Vec<f64>),
     /// The two-sided p-value of a statistic.
     TwoSided { t: f64, df: f64 },
     /// A quantile of Student's distribution.
@@ -65,7 +63,6 @@ fn answer(question: Question) -> Value {
         },
         Question::Typical(trials) => estimate(typical(&trials)),
         Question::Ratio { of, to } => estimate(ratio(&of, &to)),
-        Question::Holm(p) => json!(holm(&p)),
         Question::TwoSided { t, df } => json!(student::two_sided(t, df)),
         Question::Quantile { p, df } => json!(student::quantile(p, df)),
         Question::Percentiles { parts, per_mille } => percentiles(&parts, &per_mille),

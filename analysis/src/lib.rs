@@ -15,23 +15,9 @@
 //!
 //! # Entry points
 //!
-//! Other programs can call these functions. The examples are in `analysis/examples/`.
-//!
-//! Every item in the API docs keeps its path and its signature, and so does every type that such an
-//! item exposes. Other hidden items may change.
-//!
-//! | function | result | example |
-//! |---|---|---|
-//! | [`report::write`], [`report::write_all`] | the report of one or several result directories | `write_reports` |
-//! | [`report::draft`] | the same report, before it is written | `report` |
-//! | [`compare::sides`] | a comparison of two sets of results | `compare` |
-//! | [`compare::trend`], [`compare::by`], [`compare::halves`] | a comparison over time, by a setting, or of odd and even trials | `comparisons` |
-//! | [`export::json`], [`export::hdr_percentiles`] | results for other tools | `export` |
-//! | [`write_up::write_up`] | a Markdown file with current numbers | `write_up` |
-//! | [`stats::rate`], [`stats::rate_ratio`], [`stats::paired_rate_ratio`] | the rates and ratios of reports | `pooled` |
-//! | [`stats::typical`], [`stats::ratio`], [`stats::welch`], [`stats::holm`] | statistics on the logarithms of trials | `statistics` |
-//! | [`stats::paired`] | the ratio of trials that were measured in pairs | `paired` |
-//! | [`stats::judge`] | the verdict on a difference | `verdict` |
+//! [`report::write`] and [`report::write_all`] write the report of one or several result directories,
+//! as the example `write_reports` shows. What that example uses is stable. The other public items
+//! serve the binary `telegraft`, and may change in any release.
 
 pub mod compare;
 pub mod export;

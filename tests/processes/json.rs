@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
-use telegraft_analysis::export;
+use telegraft_analysis::report;
 use telegraft_formats::results::ProbeRow;
 use telegraft_formats::results::{LatencyUs, SCHEMA_VERSION};
 use telegraft_formats::systems::System;
@@ -97,6 +97,11 @@ fn add_keys(value: &Value, path: &str, found: &mut BTreeSet<String>) {
     }
 }
 
+fn report_json(results: PathBuf) -> String {
+    let draft = report::draft(&[results]).expect("a result directory");
+    draft.json().expect("it has runs")
+}
+
 fn sample(name: &str) -> PathBuf {
     let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("analysis/tests/data");
     data.join(name)
@@ -145,7 +150,7 @@ fn search() -> String {
 fn the_reference_has_the_keys_of_the_documents_and_no_others() {
     let mut found = BTreeSet::new();
     for name in ["well", "open", "troubled", "search", "shards", "stress"] {
-        let text = export::json(&[sample(name)]).expect("a sample");
+        let text = report_json(sample(name));
         let document: Value = serde_json::from_str(&text).expect("it is JSON");
         add_keys(&document, "", &mut found);
     }
@@ -155,7 +160,7 @@ fn the_reference_has_the_keys_of_the_documents_and_no_others() {
         let committed = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("results")
             .join(name);
-        let text = export::json(&[committed]).expect("a committed run");
+        let text = report_json(committed);
         let document: Value = serde_json::from_str(&text).expect("it is JSON");
         add_keys(&document, "", &mut found);
     }
@@ -166,7 +171,7 @@ fn the_reference_has_the_keys_of_the_documents_and_no_others() {
     let rows = rows.replace('\n', ",0.5,1000,reqwest,0.05\n");
     let table = format!("{header},reads,operation_count,http_client,loss\n{rows}");
     std::fs::write(dir.path().join("runs.csv"), table).expect("it is writable");
-    let text = export::json(&[dir.path().to_owned()]).expect("it has runs");
+    let text = report_json(dir.path().to_owned());
     let document: Value = serde_json::from_str(&text).expect("it is JSON");
     add_keys(&document, "", &mut found);
 
@@ -185,7 +190,7 @@ fn the_examples_with_jq_work() {
     if !has_program("jq") {
         return;
     }
-    let document = export::json(&[sample("troubled")]).expect("a sample");
+    let document = report_json(sample("troubled"));
     let examples = REFERENCE
         .lines()
         .filter(|line| line.starts_with("telegraft"));

@@ -43,10 +43,8 @@ pub(crate) struct Group<'a> {
     /// How the group differs from others with the same workload, system and replicas; mostly empty.
     /// ⚠ The label is part of the [id](super::id) of the group's table rows, so it must not change.
     pub(crate) label: String,
-    /// The label without the derived settings, and with a hash if only these tell groups apart.
-    /// Write-ups accept both labels.
-    pub(crate) key_label: String,
-    /// The `key_label` as the names of LaTeX macros spell it.
+    /// The label as the names of LaTeX macros spell it: without the derived settings, and with a hash
+    /// if only these tell groups apart.
     pub(crate) macro_label: String,
     /// The aspects that `label` names.
     pub(crate) labelled: Vec<Aspect>,
@@ -85,7 +83,6 @@ impl<'a> Group<'a> {
                 .filter(|run| run.is_included())
                 .collect(),
             label: String::new(),
-            key_label: String::new(),
             macro_label: String::new(),
             labelled: Vec::new(),
             settings: settings(runs[0].config()),
@@ -210,12 +207,6 @@ impl<'a> Group<'a> {
         } else {
             (flushes <= MAX_VOLATILE_FLUSHES).then_some(false)
         }
-    }
-
-    /// Returns [`Group::system`] with the `key_label` and with the `label`, if these differ.
-    pub(crate) fn system_alias(&self) -> Option<(String, String)> {
-        let alias = system_and_replicas_label(self.config()) + &self.key_label;
-        (self.key_label != self.label).then(|| (alias, self.system()))
     }
 
     /// Returns the operations. If there are several, [`ALL`] comes last.
@@ -464,7 +455,6 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
             let hash = text_if(label.is_empty() && nth > 0, hash);
             let has_twin = all_settings[..nth].contains(&group.settings);
             group.macro_label = macro_label + &suffix + &hash;
-            group.key_label = label.clone() + &hash;
             group.label = label + &text_if(has_twin, hash);
         }
     }

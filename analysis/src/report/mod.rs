@@ -19,7 +19,6 @@ mod imported;
 pub(crate) mod microbench;
 pub(crate) mod output;
 mod paper;
-#[doc(hidden)]
 pub mod query;
 mod query_commands;
 pub(crate) mod sections;
@@ -28,14 +27,10 @@ pub(crate) mod wording;
 
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
 pub use imported::ForeignReport;
-#[doc(hidden)]
 pub use output::html::COLOURS;
-#[doc(hidden)]
 pub use paper::{Paper, write_paper, write_paper_with};
 pub use sections::answers::{Answer, Question};
-#[doc(hidden)]
 pub use sections::precision::precision_reached;
 pub use sections::summary::{Row, Summary};
 pub use wording::audit::Audit;
@@ -43,12 +38,9 @@ pub use wording::audit::Audit;
 use telegraft_formats::results::Percentile;
 
 use crate::AnalysisError;
-#[doc(hidden)]
 pub use crate::input::arguments::Arguments;
-#[doc(hidden)]
 pub use crate::input::criterion::is_criterion;
 use crate::input::data::Data;
-#[doc(hidden)]
 pub use crate::input::locate::{default_out, is_user_table};
 use document::{Document, TableId};
 use output::{earlier, files, json, markdown, terminal, values};
@@ -115,13 +107,11 @@ pub fn draft(paths: &[PathBuf]) -> Result<Draft, AnalysisError> {
 
 /// Like [`draft`], with these percentiles in the summary and the latency tables. If the list is
 /// empty, the suite's percentiles or the defaults apply.
-#[doc(hidden)]
 pub fn draft_with(paths: &[PathBuf], percentiles: &[Percentile]) -> Result<Draft, AnalysisError> {
     draft_of(&Arguments::unnamed(paths), percentiles)
 }
 
 /// Like [`draft_with`], for arguments that may name experiments.
-#[doc(hidden)]
 pub fn draft_of(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft, AnalysisError> {
     let data = Data::read(&arguments.paths)?.with_percentiles(percentiles);
     let data = data.with_names(&arguments.named);
@@ -146,13 +136,11 @@ pub fn draft_of(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Dra
 
 impl Draft {
     /// Chooses whether the plots are written as PNG too.
-    #[doc(hidden)]
     pub fn with_png(self, with_png: bool) -> Draft {
         Draft { with_png, ..self }
     }
 
     /// Returns the highest rates of several searches, for a terminal.
-    #[doc(hidden)]
     pub fn capacity(&self) -> Option<String> {
         let table = self.document.table(TableId::Capacity)?;
         Some(table.text_with_notes())

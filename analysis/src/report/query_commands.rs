@@ -42,7 +42,6 @@ impl Query {
     }
 
     /// Like [`Query::table`], but splits a text table that is wider than `max_width` characters.
-    #[doc(hidden)]
     pub fn table_within(
         &self,
         layout: &TableLayout,

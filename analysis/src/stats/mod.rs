@@ -12,8 +12,7 @@
 //! - [`judge`]: the verdict that readers see.
 //!
 //! Every interval is Student's, on one number for each trial (`sample.rs`, `log_mean.rs`). A
-//! comparison of many rows widens its intervals by Bonferroni's rule. [`holm`] is for programs that
-//! need only p-values.
+//! comparison of many rows widens its intervals by Bonferroni's rule.
 //!
 //! Numbers that cannot be added up, such as the percentiles of trials, get tests on their
 //! logarithms:
@@ -47,7 +46,7 @@ pub use paired::{Paired, paired};
 pub(crate) use responses::Responses;
 pub(crate) use sample::Sample;
 pub use sample::{paired_rate_ratio, rate, rate_ratio};
-pub use significance::{Welch, holm, welch};
+pub use significance::{Welch, welch};
 pub use verdict::{ALPHA, Better, NOISE, Verdict, judge};
 
 /// Simes' global test (Biometrika 73, 1986): whether any of `tests` tests is significant, given

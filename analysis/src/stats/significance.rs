@@ -1,4 +1,4 @@
-//! Tests for differences between configurations, and their correction for tables of many tests.
+//! Tests for differences between configurations.
 
 use super::sample::Sample;
 
@@ -31,30 +31,6 @@ pub fn welch(a: &[f64], b: &[f64]) -> Option<Welch> {
         df: ratio.df(),
         p: ratio.p()?,
     })
-}
-
-/// Adjusts the p-values of a table for the number of its tests. Comparing the results with a
-/// significance level keeps the probability of any false alarm in the whole table below that level,
-/// however the tests depend on each other. The order stays the same, and no result exceeds 1.
-///
-/// # Panics
-/// If a p-value is NaN.
-///
-/// Source: Holm, "A simple sequentially rejective multiple test procedure", Scand. J. Statist. 6,
-/// 1979: the i-th smallest of m p-values is multiplied by m + 1 − i, and is at least as large as
-/// the adjusted one before it.
-pub fn holm(p: &[f64]) -> Vec<f64> {
-    assert!(p.iter().all(|p| !p.is_nan()), "NaN is not a p-value");
-    let mut order: Vec<usize> = (0..p.len()).collect();
-    order.sort_by(|one, other| p[*one].total_cmp(&p[*other]));
-    let mut adjusted = vec![0.0; p.len()];
-    let mut previous = 0.0_f64;
-    for (rank, index) in order.into_iter().enumerate() {
-        let remaining = (p.len() - rank) as f64;
-        previous = previous.max(p[index] * remaining).min(1.0);
-        adjusted[index] = previous;
-    }
-    adjusted
 }
 
 #[cfg(test)]
@@ -93,24 +69,5 @@ mod tests {
         assert_eq!(welch(&[1.0], &[1.0, 2.0]), None);
         assert_eq!(welch(&[1.0, 2.0], &[]), None);
         assert_eq!(welch(&[1.0, 2.0], &[1.0, 0.0]), None);
-    }
-
-    #[test]
-    fn holm_matches_calculations_by_hand() {
-        let check = |p: &[f64], expected: &[f64]| {
-            let found = holm(p);
-            assert_eq!(found.len(), expected.len());
-            for (found, expected) in found.iter().zip(expected) {
-                assert!((found - expected).abs() < 1e-15, "{found} {expected}");
-            }
-        };
-        check(&[], &[]);
-        check(&[0.04], &[0.04]);
-        // 0.005 × 4, 0.01 × 3, 0.03 × 2, and 0.04, which must not fall below 0.06.
-        check(&[0.01, 0.04, 0.03, 0.005], &[0.03, 0.06, 0.06, 0.02]);
-        // Ties, products above 1, and a p-value of 0.
-        check(&[0.02, 0.02, 0.02], &[0.06, 0.06, 0.06]);
-        check(&[0.6, 0.7, 1.0], &[1.0, 1.0, 1.0]);
-        check(&[0.0, 1.0], &[0.0, 1.0]);
     }
 }

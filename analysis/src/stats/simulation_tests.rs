@@ -7,10 +7,7 @@ use std::sync::Arc;
 
 use telegraft_formats::results::{Latencies, LatencyUs, latency_histogram};
 
-use super::{
-    ALPHA, Better, Estimate, NOISE, Responses, Verdict, holm, judge, paired_rate_ratio, rate,
-    ratio, typical, welch,
-};
+use super::{Estimate, Responses, paired_rate_ratio, rate, typical, welch};
 use crate::groups::metric::{Metric, TrialValue};
 
 /// Each simulation derives its own seed from this one.
@@ -268,50 +265,5 @@ fn equal_configurations_rarely_differ() {
         }
         eprintln!("seed {}: {alarms} false alarms in 400, n = {n}", SEED + 1);
         assert!(alarms <= 31, "{alarms} of 400 with {n} trials");
-    }
-}
-
-/// Verdicts on a table of 40 rows, with `n` trials on each side and 1 % noise. The last row's
-/// second side is 5 % faster; the other rows compare equal configurations.
-fn simulated_verdicts(random: &mut Random, n: usize) -> Vec<Verdict> {
-    let mut draw = |typical: f64| random.sample(n, |random| typical * random.log_normal(0.01));
-    let rows: Vec<(Vec<f64>, Vec<f64>)> = (0..40)
-        .map(|row| {
-            (
-                draw(5_000.0),
-                draw(if row == 39 { 5_250.0 } else { 5_000.0 }),
-            )
-        })
-        .collect();
-    let p: Vec<f64> = rows.iter().map(|(a, b)| welch(b, a).unwrap().p).collect();
-    let verdict = |((a, b), p): (&(Vec<f64>, Vec<f64>), &f64)| {
-        judge(&ratio(b, a).unwrap(), Some(*p), Better::Higher, NOISE)
-    };
-    rows.iter().zip(&holm(&p)).map(verdict).collect()
-}
-
-/// Five trials a side find the change in 37 of 40 tables: they do not estimate the variance well
-/// enough for certainty among 40 rows. Seven trials do.
-#[test]
-fn a_change_of_5_percent_is_found_among_40_rows() {
-    const TABLES: usize = 200;
-    for (n, at_least) in [(5, 176), (6, 192), (7, 198)] {
-        let mut found = 0;
-        let mut with_alarm = 0;
-        for at in 0..TABLES {
-            let mut random = Random(SEED + 2 + u64::try_from(at).unwrap());
-            let mut verdicts = simulated_verdicts(&mut random, n);
-            found += usize::from(verdicts.pop() == Some(Verdict::Faster));
-            let is_alarm = |verdict: &Verdict| matches!(verdict, Verdict::Faster | Verdict::Slower);
-            with_alarm += usize::from(verdicts.iter().any(is_alarm));
-        }
-        eprintln!(
-            "seeds from {}: with {n} trials found in {found} of {TABLES} tables; {with_alarm} \
-             tables have a false alarm, at a level of {ALPHA}",
-            SEED + 2
-        );
-        assert!(found >= at_least, "{found} of {TABLES} with {n} trials");
-        // The expected number is at most 10; chance exceeds 20 once in 1,000 times.
-        assert!(with_alarm <= 20, "{with_alarm} of {TABLES} with {n} trials");
     }
 }

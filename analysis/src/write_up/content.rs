@@ -163,40 +163,28 @@ fn value(document: &Document, key: &str) -> Result<Content, Problem> {
 struct RowKeys<'a> {
     table: &'a Table,
     keys: Vec<String>,
-    old_keys: Vec<String>,
 }
 
 impl<'a> RowKeys<'a> {
     fn new(table: &'a Table) -> Self {
-        let rows = || table.rows.iter();
         RowKeys {
             table,
-            keys: rows().map(|row| row_key(table, row)).collect(),
-            old_keys: rows().map(|row| old_row_key(table, row)).collect(),
+            keys: table.rows.iter().map(|row| row_key(table, row)).collect(),
         }
     }
 
     /// Returns the indexes of the rows that fit `wanted` by the strictest rule that any row meets.
     fn find(&self, wanted: &str) -> Vec<usize> {
         let wanted = &normalized(wanted);
-        let with_alias = |key: &str, wanted: &str| begins_with_alias(self.table, key, wanted);
-        self.matching(&self.keys, wanted, begins_with)
-            .or_else(|| self.matching(&self.old_keys, wanted, begins_with))
-            .or_else(|| self.matching(&self.keys, wanted, with_alias))
-            .or_else(|| self.matching(&self.keys, wanted, matches_with_extra_settings))
-            .or_else(|| self.matching(&self.old_keys, wanted, matches_with_extra_settings))
+        self.matching(wanted, begins_with)
+            .or_else(|| self.matching(wanted, matches_with_extra_settings))
             .unwrap_or_default()
     }
 
     /// Returns the rows that match, the preferred ones first; `None` if none does.
-    fn matching(
-        &self,
-        keys: &[String],
-        wanted: &str,
-        matches: impl Fn(&str, &str) -> bool,
-    ) -> Option<Vec<usize>> {
-        let fits = |index: &usize| matches(&normalized(&keys[*index]), wanted);
-        let mut found: Vec<usize> = (0..keys.len()).filter(fits).collect();
+    fn matching(&self, wanted: &str, matches: impl Fn(&str, &str) -> bool) -> Option<Vec<usize>> {
+        let fits = |index: &usize| matches(&normalized(&self.keys[*index]), wanted);
+        let mut found: Vec<usize> = (0..self.keys.len()).filter(fits).collect();
         found.sort_by_cached_key(|index| !self.table.preferred_rows.contains(index));
         (!found.is_empty()).then_some(found)
     }
@@ -215,17 +203,6 @@ impl<'a> RowKeys<'a> {
 fn begins_with(key: &str, wanted: &str) -> bool {
     let rest = key.strip_prefix(wanted);
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-}
-
-/// Like [`begins_with`], but a configuration may have its second name.
-fn begins_with_alias(table: &Table, key: &str, wanted: &str) -> bool {
-    table.system_aliases.iter().any(|(alias, name)| {
-        let cell = |text: &str| format!("/{}/", normalized(text));
-        begins_with(
-            &format!("{key}/").replace(&cell(name), &cell(alias)),
-            wanted,
-        )
-    })
 }
 
 /// Like [`begins_with`], but each cell of the key may list further comma-separated settings.
@@ -252,19 +229,8 @@ fn row_key(table: &Table, row: &[Cell]) -> String {
     cells.collect::<Vec<String>>().join("/")
 }
 
-/// Returns a row's key in earlier releases, which dropped [`MARK`] from a user's labels too.
-fn old_row_key(table: &Table, row: &[Cell]) -> String {
-    let cells: Vec<Cell> = row
-        .iter()
-        .map(|cell| Cell::text(cell.shown().replace(MARK, "")))
-        .collect();
-    row_key(table, &cells)
-}
-
-/// Returns `key` with `x` instead of `×`, which is hard to type. Also translates `- clients`, the
-/// earlier label for `clients as needed`, so that old write-ups still work.
+/// Returns `key` with `x` instead of `×`, which is hard to type.
 fn normalized(key: &str) -> String {
-    let key = key.replace(", - clients", ", clients as needed");
     key.trim().replace('×', "x")
 }
 

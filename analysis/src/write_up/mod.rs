@@ -32,8 +32,6 @@ mod refresh;
 mod warning;
 
 pub use error::{LineError, Problem};
-#[doc(hidden)]
 pub use file::write_up_with;
 pub use file::{Outcome, WriteUpError, write_up};
-#[doc(hidden)]
 pub use warning::Warning;

@@ -10,7 +10,6 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use telegraft_analysis::report;
 use telegraft_analysis::report::query::{PlotLayout, Query, TableLayout};
-use telegraft_analysis::write_up::write_up;
 use telegraft_formats::results::{ArrivalModel, EventRow, ResultDir, RunRow, SCHEMA_VERSION};
 use telegraft_formats::suite::{self, Overrides};
 
@@ -170,7 +169,7 @@ fn tables_plots_and_the_paper_name_a_fault_that_all_runs_share() {
 }
 
 #[test]
-fn keys_and_macros_still_find_a_configuration_by_its_hash() {
+fn macros_find_a_configuration_by_its_hash() {
     let root = tempfile::tempdir().unwrap();
     let paths = [
         results(root.path(), "calm", SUITE, |_| {}),
@@ -185,15 +184,6 @@ fn keys_and_macros_still_find_a_configuration_by_its_hash() {
             "{macros}"
         );
     }
-    let file = root.path().join("write-up.md");
-    let key = "failover/write-heavy/telegraft x3, configuration crash/failover_ms";
-    fs::write(
-        &file,
-        format!("a <!-- telegraft:value {key} --><!-- /telegraft -->"),
-    )
-    .unwrap();
-    write_up(&paths, &out, &file, false).unwrap();
-    assert!(fs::read_to_string(file).unwrap().contains("-->150<!--"));
 }
 
 #[test]

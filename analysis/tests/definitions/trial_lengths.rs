@@ -202,7 +202,7 @@ fn a_table_warns_once() {
 }
 
 #[test]
-fn a_smaller_size_from_a_later_day_removes_no_table_and_moves_no_column() {
+fn a_smaller_size_from_a_later_day_removes_no_table_and_comes_first() {
     let root = tempfile::tempdir().unwrap();
     let report = json(&[
         day(root.path(), "monday", SUITE, &[2, 5], UNCHANGED),
@@ -213,7 +213,7 @@ fn a_smaller_size_from_a_later_day_removes_no_table_and_moves_no_column() {
     }
     let columns = &report["tables"]["replica-costs"]["columns"];
     let keys = [1, 2, 3].map(|at| &columns[at]["key"]);
-    assert_eq!(keys, ["replicas_2", "replicas_5", "replicas_1"]);
+    assert_eq!(keys, ["replicas_1", "replicas_2", "replicas_5"]);
 }
 
 #[test]

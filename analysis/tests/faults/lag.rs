@@ -330,13 +330,6 @@ fn the_summary_of_several_recoveries_has_their_catch_up_times() {
         let is_near = |number: &u32| (f64::from(*number) - catch_up_ms).abs() <= 5.0;
         let (_, table) = summary.split_once("catch-up").expect(&summary);
         assert!(numbers(table).iter().any(is_near), "{summary}");
-        // Scripts may read the earlier columns by position.
-        report::write(dir.path()).unwrap();
-        let csv = fs::read_to_string(dir.path().join("tables/failover.csv")).unwrap();
-        assert!(
-            csv.lines().next().unwrap().ends_with(",catch_up_ms"),
-            "{csv}"
-        );
     }
 }
 

@@ -44,8 +44,6 @@ pub(crate) struct Table {
     /// The indexes of the preferred rows when a write-up's key matches several. If none of them
     /// matches, the first match is used.
     pub(crate) preferred_rows: Vec<usize>,
-    /// Pairs of a second name that write-ups may give a configuration, and its name in the cells.
-    pub(crate) system_aliases: Vec<(String, String)>,
     /// The indexes of the rows with a fixed offered rate, whose interval says nothing about the
     /// system.
     pub(crate) fixed_rate_rows: Vec<usize>,
@@ -397,7 +395,6 @@ impl Table {
             csv_only_marks: Vec::new(),
             caveats: Vec::new(),
             preferred_rows: Vec::new(),
-            system_aliases: Vec::new(),
             fixed_rate_rows: Vec::new(),
             data_only_rows: Vec::new(),
             command: String::new(),

@@ -66,7 +66,6 @@ fn in_first_experiment<'a>(
         // The labels name the macros.
         let mut part = group.part(runs);
         part.label.clone_from(&group.label);
-        part.key_label.clone_from(&group.key_label);
         part.macro_label.clone_from(&group.macro_label);
         part.labelled.clone_from(&group.labelled);
         part

@@ -35,12 +35,9 @@ const ENVIRONMENT: [(&str, OfEnvironment); 7] = [
 /// A row for each configuration.
 pub(super) fn configurations(context: &Context<'_>) -> Table {
     let mut aspects = Vec::new();
-    // These columns come last, because scripts may read the others by position.
-    let mut derived = Vec::new();
     let mut common = Vec::new();
     for aspect in Aspect::all() {
         match presentation(aspect, &context.groups) {
-            Presentation::Column if aspect.is(Setting::is_derived) => derived.push(aspect),
             Presentation::Column => aspects.push(aspect),
             Presentation::Caption(value) => {
                 let clusters = context.select(|group| !group.is_null_system());
@@ -73,7 +70,6 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         [count] => common.push(format!("trials {count}")),
         _ => columns.push(Column::text("trials", "trials")),
     }
-    columns.extend(derived.iter().map(column));
     let mut table = Table::new(TableId::Configurations, Text::default(), &columns);
     for group in &context.groups {
         let row = group.config();
@@ -97,7 +93,6 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         if trial_counts.len() > 1 {
             cells.push(Cell::text(group.runs.len().to_string()));
         }
-        cells.extend(derived.iter().map(|aspect| Cell::text(aspect.value(row))));
         table.row(cells);
     }
     let sentence = format!("Common to all: {}.", common.join(", "));

@@ -90,7 +90,6 @@ impl<'a> Context<'a> {
             if !context.groups[at].is_stress() {
                 let missing = context.missing_in_label(&context.groups[at]);
                 context.groups[at].label.insert_str(0, &missing);
-                context.groups[at].key_label.insert_str(0, &missing);
                 context.groups[at].macro_label.insert_str(0, &missing);
             }
         }
@@ -343,10 +342,6 @@ impl<'a> Context<'a> {
             ),
             notes,
             facts: notes::shown(&[], groups).rows,
-            system_aliases: groups
-                .iter()
-                .filter_map(|group| group.system_alias())
-                .collect(),
             caveats: caveats::sentences(self, groups),
             ..Table::new(
                 id,

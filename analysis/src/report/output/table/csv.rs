@@ -23,21 +23,6 @@ use crate::report::document::{
 /// The number of significant digits.
 const DIGITS: usize = 9;
 
-/// Columns that were added to the end of released tables. They follow the extra columns, because
-/// scripts may read those by position.
-const APPENDED_COLUMNS: [(TableId, &str); 10] = [
-    (TableId::Actors, "ops_per_s_95"),
-    (TableId::Actors, "heartbeat_95_ms"),
-    (TableId::Actors, "p99_95_ms"),
-    (TableId::Capacity, "lowest_failing_per_s"),
-    (TableId::Configurations, "fault"),
-    (TableId::Configurations, "variant"),
-    (TableId::Efficiency, "memory_mb"),
-    (TableId::Failover, "catch_up_ms"),
-    (TableId::Results, "catch_up_ms"),
-    (TableId::Summary, "remark"),
-];
-
 /// A column that only the CSV format has.
 struct ExtraColumn {
     key: String,
@@ -54,35 +39,19 @@ impl Table {
             written.expect("rows have a cell for each column, and memory takes all of them");
         };
         let extra = self.extra_columns();
-        let original_columns = self
-            .columns
-            .iter()
-            .take_while(|column| !self.is_appended(column));
-        let extra_at = original_columns.flat_map(headers).count();
         let mut header_row: Vec<String> = self.columns.iter().flat_map(headers).collect();
-        header_row.splice(
-            extra_at..extra_at,
-            extra.iter().map(|column| column.key.clone()),
-        );
+        header_row.extend(extra.iter().map(|column| column.key.clone()));
         write_record(header_row);
         for (at, row) in self.rows.iter().enumerate() {
             let cells = self.columns.iter().zip(row);
             let mut record: Vec<String> = cells
                 .flat_map(|(column, cell)| fields(column, cell))
                 .collect();
-            record.splice(
-                extra_at..extra_at,
-                extra.iter().map(|column| column.fields[at].clone()),
-            );
+            record.extend(extra.iter().map(|column| column.fields[at].clone()));
             write_record(record);
         }
         let bytes = writer.into_inner().expect("memory takes all of them");
         String::from_utf8(bytes).expect("it is made of text")
-    }
-
-    fn is_appended(&self, column: &Column) -> bool {
-        self.id()
-            .is_some_and(|id| APPENDED_COLUMNS.contains(&(id, &*column.key)))
     }
 
     /// Returns the extra columns that have values.

@@ -1,5 +1,7 @@
 //! The summary's table of what more replicas cost under each workload.
 
+use std::collections::BTreeSet;
+
 use telegraft_formats::settings::Setting;
 
 use super::replicas::{curves, lost_quorum_note, sizes_of};
@@ -132,23 +134,10 @@ fn cpu_limit_explanation(rows: &[Vec<&Group<'_>>]) -> Option<Text> {
     (rows.len() > 1).then(|| Text::plain(text))
 }
 
-/// Returns the cluster sizes in ascending order. ⚠ If the earliest trial length makes a row by
-/// itself, sizes of another length come last, because scripts may read the others by position.
-fn column_sizes(rows: &[Vec<&Group<'_>>]) -> Vec<usize> {
-    let mut sizes = Vec::new();
-    for row in rows {
-        let earliest = row.iter().min_by_key(|group| group.directory());
-        let has_other_length = |group: &Group<'_>| {
-            earliest.is_some_and(|first| group.runs[0].has_other_trial_length(first.runs[0]))
-        };
-        let earlier_sizes = row.iter().filter(|group| !has_other_length(group)).count();
-        for group in row {
-            let is_added = earlier_sizes > 1 && has_other_length(group);
-            sizes.push((is_added, group.config().replicas));
-        }
-    }
-    sizes.sort_unstable();
-    distinct(sizes.into_iter().map(|(_, size)| size))
+/// Returns the cluster sizes in ascending order.
+fn column_sizes(rows: &[Vec<&Group<'_>>]) -> BTreeSet<usize> {
+    let groups = rows.iter().flatten();
+    groups.map(|group| group.config().replicas).collect()
 }
 
 /// For example `−35 % (−40 to −30)`.
