@@ -6,7 +6,6 @@
 use std::fs;
 
 use serde_json::Value;
-use telegraft_analysis::report;
 use telegraft_formats::results::{ClusterLine, ClusterRow, ResultDir};
 use tempfile::TempDir;
 
