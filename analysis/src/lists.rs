@@ -134,6 +134,17 @@ pub(crate) fn capitalized(text: &str) -> String {
     }
 }
 
+/// Continues a sentence with `text`. An acronym keeps its capitals.
+pub(crate) fn uncapitalized(text: &str) -> String {
+    let mut chars = text.chars();
+    match chars.next() {
+        Some(first) if !chars.as_str().starts_with(char::is_uppercase) => {
+            first.to_lowercase().collect::<String>() + chars.as_str()
+        }
+        _ => text.to_owned(),
+    }
+}
+
 /// Lists the first `max` names, and counts the others: `a; b; and 3 more`.
 pub(crate) fn up_to(max: usize, mut names: Vec<String>) -> String {
     if names.len() > max {

@@ -470,13 +470,3 @@ fn a_reports_plot_files_have_the_description_of_their_captions() {
     let plot = fs::read_to_string(experiment.paths[0].join("plots/throughput-replicas.svg"));
     assert!(plot.unwrap().contains("17 ms RTT"));
 }
-
-#[test]
-fn the_page_links_to_the_table_that_answers_a_question() {
-    let experiment = Experiment::by_clients(&[]);
-    report::write(&experiment.paths[0]).unwrap();
-    let page = fs::read_to_string(experiment.paths[0].join("report.html")).unwrap();
-    assert!(page.contains("See the table “<a href=\"#table-results\">"));
-    assert!(page.contains("id=\"table-results\""));
-    assert!(!page.contains(".md, written by"));
-}

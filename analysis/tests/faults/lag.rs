@@ -339,3 +339,20 @@ fn only_a_table_with_a_catch_up_time_gives_its_resolution() {
     assert!(table_text(&dir, "catch-up").contains(&note));
     assert!(!table_text(&dir, "throughput").contains(&note));
 }
+
+#[test]
+fn a_finding_gives_the_resolution_of_a_catch_up_time_below_it() {
+    for (speed, is_below) in [(4, false), (1_000, true)] {
+        let dir = Model {
+            speed,
+            lasts_ms: 3_010,
+            ..PAUSE
+        }
+        .results();
+        let ms = catch_up_row(&dir)["catch_up_ms"].as_f64().unwrap();
+        assert_eq!(ms < POLL_MS as f64, is_below, "{ms}");
+        let text = crate::paper::paper(dir.path())("abstract");
+        let resolution = format!("resolution of {POLL_MS}~ms");
+        assert_eq!(text.contains(&resolution), is_below, "{text}");
+    }
+}

@@ -271,7 +271,7 @@ fn the_paper_does_not_say_that_writes_resume_if_they_did_not() {
     fs::write(&events, fs::read_to_string(&events).unwrap() + &last_write).unwrap();
     let text = paper(dir.path())("conclusions");
     assert!(
-        text.contains("did not resume") && text.contains("was more than"),
+        text.contains("did not resume") && text.contains("outage is over"),
         "{text}"
     );
 }

@@ -50,9 +50,8 @@ fn every_output_says_that_a_late_outage_is_too_short() {
     ] {
         assert!(text.contains(note), "{text}");
     }
-    for name in ["abstract", "conclusions"] {
-        assert!(latex(name).contains("writes were too rare"), "{name}");
-    }
+    assert!(latex("conclusions").contains("writes were too rare"));
+    assert!(latex("abstract").contains("Rare writes understate the outage"));
     let layout = PlotLayout {
         x: "replicas".to_owned(),
         y: vec!["failover".to_owned()],

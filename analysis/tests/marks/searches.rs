@@ -103,7 +103,7 @@ fn a_single_search_has_its_mark_in_the_answer_the_plot_and_the_paper() {
         let dir = tempfile::tempdir().unwrap();
         let results = dir.path().join("results");
         search(&results, probe, CPU_STEAL);
-        let caveat = "This result may be distorted by CPU steal.";
+        let caveat = "may be distorted by CPU steal.";
         let markdown = report::write(&results).unwrap().markdown;
         assert!(markdown.contains("Up to 500 ops/s meet the SLO."));
         assert_eq!(markdown.contains(caveat), is_marked, "{markdown}");

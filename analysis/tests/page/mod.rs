@@ -84,11 +84,11 @@ fn a_page_begins_with_the_verdict_the_warnings_and_plots_of_what_was_varied() {
         ["throughput-replicas", "latency-replicas"]
     );
     let answer = "[How fast is the cluster?](#how-fast-is-the-cluster)";
-    assert_order(&markdown, &["**Consistent", "![", "\n| ", answer, "\n## "]);
+    assert_order(&markdown, &["**Consistent", answer, "![", "\n| ", "\n## "]);
     let answer = "<dt><a href=\"#speed\">";
     assert_order(
         &html,
-        &["class=\"answer\"", "<svg", "<table", answer, "<section"],
+        &["class=\"answer\"", answer, "<svg", "<table", "<section"],
     );
 
     let markdown = pages("troubled").markdown;

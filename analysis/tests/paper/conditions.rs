@@ -118,6 +118,22 @@ fn a_disturbed_delay_is_marked_in_the_answer_and_in_the_conclusion() {
 }
 
 #[test]
+fn the_queue_of_an_open_loop_is_not_called_an_overhead() {
+    for is_open in [false, true] {
+        let one_connection = one_client(900.0, move |row| {
+            row.rtt_us = Some(100_000);
+            if is_open {
+                row.arrival = ArrivalModel::Open.into();
+                row.target_rate_per_s = Some(20.0);
+            }
+        });
+        let generated = paper_with(steady_sweep, 3, &[without_delay(), one_connection]);
+        let text = generated("latency-answer");
+        assert_eq!(text.contains("800~ms above"), !is_open, "{text}");
+    }
+}
+
+#[test]
 fn a_latency_under_a_cpu_limit_has_its_note() {
     let open_loop = |replicas: usize| {
         one_client(replicas as f64, move |row| {

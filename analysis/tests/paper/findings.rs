@@ -129,6 +129,22 @@ fn a_sweep_states_both_ends_their_ratios_and_a_peak_between_them() {
 }
 
 #[test]
+fn a_report_begins_with_its_finding_and_each_section_with_values() {
+    let dir = tempfile::tempdir().unwrap();
+    let edits: [Edit; 2] = [
+        |row| set_clients(row, 1, [900; 3], [1_000.0; 3]),
+        |row| set_clients(row, 8, [1_800; 3], [3_000.0; 3]),
+    ];
+    let draft = report::draft(&[results(dir.path(), "clients", &edits)]).unwrap();
+    let page = &draft.report().markdown;
+    let position = |start: &str| page.find(start).expect(page);
+    assert!(position("Going from") < position("\n![").min(position("\n| ")));
+    assert!(!page.contains("See the table"), "{page}");
+    let latency = &page[position("## How long does an operation take?")..];
+    assert_close(&numbers_after(latency, "The p50 latency is"), &[1.0], 0.005);
+}
+
+#[test]
 fn a_peak_within_the_noise_is_not_named_and_a_wide_ci_is_inconclusive() {
     let dir = tempfile::tempdir().unwrap();
     let edits: [Edit; 3] = [
@@ -176,7 +192,7 @@ fn a_marked_value_keeps_its_reason() {
     ];
     for text in texts(&results(dir.path(), "clients", &edits)) {
         let (_, finding) = text.split_once("Going from").expect(&text);
-        assert!(finding.contains("May be distorted by CPU steal"), "{text}");
+        assert!(finding.contains("be distorted by CPU steal"), "{text}");
     }
 }
 

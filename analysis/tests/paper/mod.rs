@@ -7,6 +7,7 @@ mod findings;
 mod preconditions;
 mod revising;
 mod saturation;
+mod short_forms;
 mod statements;
 mod subject;
 mod typical_chat;
@@ -306,7 +307,9 @@ fn a_caveat_reaches_the_answers_the_conclusions_and_the_abstract() {
         let text = generated(name);
         assert!(text.contains(caveat), "{name}: {text}");
     }
-    assert!(generated("abstract").contains("have caveats"));
+    assert!(
+        generated("abstract").contains("on the number of replicas may be distorted by CPU steal")
+    );
     // The paper's readers cannot act on advice to measure again.
     let threats = generated("threats");
     assert!(

@@ -87,9 +87,9 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
     let page = [
         "Consistent",
         parts[2],
+        "50 % lower",
         "![",
         "| a | 1 |",
-        "50 % lower",
         "Trials",
         "| ⚠ −50 % (",
     ];

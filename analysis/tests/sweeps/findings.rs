@@ -53,7 +53,8 @@ fn summary_and_page_have_the_peak_and_both_costs_of_replicas() {
         assert_has(&text, &["5,500", "0.800", "0.099"]);
     }
     for answer in &draft.summary().answers {
-        assert!(answer.text.split(' ').count() <= 30, "{answer:?}");
+        let has_values = answer.text.contains(" ops/s") || answer.text.contains(" ms");
+        assert!(has_values, "{answer:?}");
     }
     let report = json(&draft);
     let costs = &report["effects"][1];
@@ -341,7 +342,12 @@ fn a_peak_within_the_noise_is_not_named() {
         })
     });
     let (_dir, draft) = reported(3, &variants);
-    assert_has(answer(&draft, Question::Speed), &["tables/results.md"]);
+    let speed = answer(&draft, Question::Speed);
+    assert_has(speed, &["with 1 client", "with 8 clients"]);
+    assert!(
+        !speed.contains("peak") && !speed.contains("best"),
+        "{speed}"
+    );
 }
 
 #[test]
@@ -398,7 +404,7 @@ fn a_users_sweep_of_only_replicas_or_systems_gets_tables_and_one_comparison() {
                 "{text}"
             );
             assert_eq!(
-                answer(&draft, Question::Latency).contains("tables/results.md"),
+                answer(&draft, Question::Latency).starts_with("The p50 latency is"),
                 is_sweep
             );
             let generated = paper(&dir.path().join("results"));

@@ -1,11 +1,12 @@
 //! Composes the paper's abstract from the set-up and the main conclusions.
 
 use super::conclusions::{
-    self, actor_design_conclusion, consensus_conclusion, replicas_conclusion,
+    self, Conclusion, actor_design_conclusion, consensus_conclusion, replicas_conclusion,
 };
 use super::experiments::description::Design;
 use super::experiments::subsection::Experiment;
 use super::method::directories_sentence;
+use super::statements::{self, Statement};
 use super::{Results, latency, latex, speed};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
@@ -13,8 +14,8 @@ use crate::input::data::Data;
 use crate::input::machine_and_build::{BUILD, HOST, MACHINE, OfEnvironment};
 use crate::input::system::Subject;
 use crate::lists::{distinct, listed, present};
-use crate::report::document::{Text, doubts};
-use crate::report::sections::finding::Form;
+use crate::report::document::Text;
+use crate::report::sections::finding::{Form, Marks};
 use crate::report::sections::results::failover;
 use crate::report::sections::results::growth::durations::join_sentence;
 use crate::report::sections::results::latency::deliveries;
@@ -24,29 +25,47 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 use crate::report::wording::{caveats, cells, site};
 
-const CAVEATS: &str = "Some results have caveats, which the evaluation states.";
-
 const ONE_MACHINE_EACH: &str = "In each run, the replicas and the load generator shared one machine, and communicated over loopback.";
 
 /// The results of more experiments would not fit on the title page.
 const MAX_EXPERIMENTS: usize = 5;
 
 pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> String {
+    let context = &results.questions.context;
     let versions = results.versions.as_ref();
-    let directories = directories_sentence(results.presented.context.data, versions);
+    let quoted = &experiments[..experiments.len().min(MAX_EXPERIMENTS)];
+    let performance = performance(context, versions);
+    let headlines: Vec<Statement> = quoted.iter().map(|one| headline(one, quoted)).collect();
+    let faults = faults_and_overload(context);
+    let all: Vec<&Statement> = performance
+        .iter()
+        .chain(&headlines)
+        .chain(&faults)
+        .collect();
+    let own_sentences = |some: &[Statement]| statements::own_sentences(some, &all);
+
+    let unquoted = (experiments.len() > MAX_EXPERIMENTS).then(|| {
+        let others = pluralize(experiments.len() - MAX_EXPERIMENTS, "more experiment");
+        format!("The conclusions also have the results of {others}.")
+    });
+    let mut ending = statements::shared_sentences(&all);
+    ending.extend(statements::disturbances(&all));
+    // Each subsection names its directories.
+    if experiments.is_empty() {
+        ending.push(directories_sentence(
+            results.presented.context.data,
+            versions,
+        ));
+    }
     let mut parts = vec![
         opening(results, experiments),
-        performance(&results.questions.context, versions),
-        headlines(experiments),
-        faults_and_overload(results),
-        present([
-            // Each subsection names its directories.
-            experiments.is_empty().then_some(directories),
-            has_caveats(results, experiments).then(|| CAVEATS.to_owned()),
-        ]),
+        [design(context), own_sentences(&performance)].concat(),
+        [own_sentences(&headlines), present([unquoted])].concat(),
+        [consistency(results), own_sentences(&faults)].concat(),
+        ending,
     ];
     // The answers to the questions are too long for one paragraph.
-    if !experiments.is_empty() && !answers_title(&results.questions.context) {
+    if !experiments.is_empty() && !answers_title(context) {
         parts = vec![parts.concat()];
     }
     let mut paragraphs: Vec<Text> = parts.into_iter().map(paragraph).collect();
@@ -58,19 +77,14 @@ pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> St
     )
 }
 
-fn headlines(experiments: &[Experiment<'_>]) -> Vec<String> {
-    let quoted = &experiments[..experiments.len().min(MAX_EXPERIMENTS)];
-    let mut sentences: Vec<String> = quoted
-        .iter()
-        .map(|one| one.findings_in(Form::Short, quoted))
-        .collect();
-    if experiments.len() > MAX_EXPERIMENTS {
-        let others = pluralize(experiments.len() - MAX_EXPERIMENTS, "more experiment");
-        sentences.push(format!(
-            "The conclusions also have the results of {others}."
-        ));
+fn headline(experiment: &Experiment<'_>, all: &[Experiment<'_>]) -> Statement {
+    let main = experiment.quoted_in(Form::Short).first();
+    Statement {
+        topic: experiment.subject(Form::Short, all),
+        sentences: experiment.headline(all),
+        causes: main.map_or(Vec::new(), |finding| finding.marks.causes()),
+        has_caveats: is_doubtful(experiment.context(), &experiment.context().all()),
     }
-    sentences
 }
 
 fn paragraph(sentences: Vec<String>) -> Text {
@@ -153,32 +167,36 @@ fn sites(data: &Data) -> Vec<String> {
     present([common, differences])
 }
 
-fn main_group<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
-    speed::main_group(context).or(latency::main_groups(context).first().copied())
-}
-
-/// Gives the main answers on throughput and latency. Without a conclusion on the title's question, it
-/// also says what was varied.
-fn performance(context: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> Vec<String> {
-    let mut sentences = Vec::new();
-    if !answers_title(context) && !context.varied.is_empty() {
-        sentences = Design::new(context).sentences();
+/// Says what was varied, unless the results answer the title's question.
+fn design(context: &Context<'_>) -> Vec<String> {
+    if answers_title(context) || context.varied.is_empty() {
+        return Vec::new();
     }
-    let main_group = main_group(context);
-    let chat = latency::chat(context).filter(|chat| Some(*chat) != main_group);
-    sentences.extend(present([
-        speed_sentences(context, main_group),
-        conclusions::below_ceiling(context),
-        conclusions::replicas_for_abstract(context),
-        chat.and_then(|chat| chat_sentences(context, chat)),
-        versions.and_then(Versions::headline),
-        versions.and_then(latency::note_on_versions_headline),
-    ]));
-    sentences
+    Design::new(context).sentences()
 }
 
-fn faults_and_overload(results: &Results<'_>) -> Vec<String> {
-    let context = &results.questions.context;
+/// Gives the main answers on throughput and latency.
+fn performance(context: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> Vec<Statement> {
+    let main_group = speed::main_group(context).or(latency::main_groups(context).first().copied());
+    let chat = latency::chat(context).filter(|chat| Some(*chat) != main_group);
+    present([
+        main_group.and_then(|group| main_result(context, group)),
+        concluding(
+            "the cost of consensus",
+            conclusions::below_ceiling(context),
+            consensus_conclusion(context),
+        ),
+        concluding(
+            "the number of replicas",
+            conclusions::replicas_for_abstract(context),
+            replicas_conclusion(context),
+        ),
+        chat.and_then(|chat| chat_latency(context, chat)),
+        versions.and_then(before_and_after),
+    ])
+}
+
+fn consistency(results: &Results<'_>) -> Vec<String> {
     let presented = &results.presented.context;
     // A post-run audit says nothing about consistency during the run.
     let method = if conclusions::has_faults(presented.subject_only()) {
@@ -193,31 +211,50 @@ fn faults_and_overload(results: &Results<'_>) -> Vec<String> {
             results.verdict,
         )),
         conclusions::coverage_gaps_note(presented.subject_only()),
-        outage_sentences(context),
-        failover::lost_quorum_for_abstract(context),
-        actor_design_conclusion(context).map(|conclusion| conclusion.lesson),
     ])
 }
 
-fn has_caveats(results: &Results<'_>, experiments: &[Experiment<'_>]) -> bool {
-    let context = &results.questions.context;
-    let main_conclusions = present([
-        consensus_conclusion(context),
-        replicas_conclusion(context),
-        actor_design_conclusion(context),
-    ]);
-    let versions = results.versions.as_ref();
-    main_conclusions
-        .iter()
-        .any(|conclusion| !conclusion.caveats.is_empty())
-        || versions.is_some_and(|versions| !versions.caveats().is_empty())
-        || is_doubtful(
-            context,
-            &present([main_group(context), latency::chat(context)]),
-        )
-        || experiments
-            .iter()
-            .any(|experiment| is_doubtful(experiment.context(), &experiment.context().all()))
+fn faults_and_overload(context: &Context<'_>) -> Vec<Statement> {
+    let actor_design = actor_design_conclusion(context);
+    let verdicts = actor_design
+        .as_ref()
+        .map(|conclusion| conclusion.lesson.clone());
+    present([
+        outage(context),
+        concluding("the consensus actor", verdicts, actor_design),
+    ])
+}
+
+/// Returns the statement with the `text` of a conclusion.
+fn concluding(
+    topic: &str,
+    text: Option<String>,
+    conclusion: Option<Conclusion>,
+) -> Option<Statement> {
+    let conclusion = conclusion?;
+    Some(Statement {
+        topic: topic.to_owned(),
+        sentences: vec![text?],
+        causes: conclusion.causes,
+        has_caveats: !conclusion.caveats.is_empty(),
+    })
+}
+
+/// Returns the statement whose `text` gives these `metrics` of the `quoted` configurations.
+fn quoting(
+    context: &Context<'_>,
+    topic: &str,
+    text: String,
+    quoted: &[&Group<'_>],
+    metrics: &[Metric],
+) -> Statement {
+    let marks = Marks::new(context, quoted, metrics);
+    Statement {
+        topic: topic.to_owned(),
+        sentences: [vec![text], marks.notes_without_labels()].concat(),
+        causes: marks.causes(),
+        has_caveats: is_doubtful(context, quoted),
+    }
 }
 
 fn is_doubtful(context: &Context<'_>, covered: &[&Group<'_>]) -> bool {
@@ -228,47 +265,56 @@ fn is_doubtful(context: &Context<'_>, covered: &[&Group<'_>]) -> bool {
         || !caveats::value_notes(&context.all()).is_empty()
 }
 
-fn chat_sentences(context: &Context<'_>, chat: &Group<'_>) -> Option<String> {
-    let mut sentences = vec![latency::sentence(context, chat)?];
-    sentences.extend(latency::notes(chat));
-    sentences.extend(marks_sentence(&[chat]));
-    Some(sentences.join(" "))
+fn chat_latency(context: &Context<'_>, chat: &Group<'_>) -> Option<Statement> {
+    let text = latency::sentence(context, chat)?;
+    Some(quoting(
+        context,
+        "the latency of chat",
+        text,
+        &[chat],
+        &[Metric::P99],
+    ))
 }
 
 /// Gives the main configuration's delivery latency, or else its throughput and response time. If a
 /// replica joined it, also says how long that took.
-fn speed_sentences(context: &Context<'_>, main_group: Option<&Group<'_>>) -> Option<String> {
-    let main_group = main_group?;
-    let (sentence, quoted) = if main_group.leading_metric() == Metric::DeliveryLatency {
-        (deliveries(context)?, latency::delivery_groups(context))
+fn main_result(context: &Context<'_>, group: &Group<'_>) -> Option<Statement> {
+    let mut quoted = vec![group];
+    let (topic, text, metric) = if group.leading_metric() == Metric::DeliveryLatency {
+        quoted = latency::delivery_groups(context);
+        ("deliveries", deliveries(context)?, Metric::DeliveryLatency)
+    } else if let Some(rate) = speed::rate_for_abstract(context) {
+        ("throughput", rate, Metric::P50)
     } else {
-        let sentence =
-            speed::rate_for_abstract(context).or_else(|| latency::sentence(context, main_group));
-        (sentence?, vec![main_group])
+        ("latency", latency::sentence(context, group)?, Metric::P99)
     };
-    let sentences = [
-        Some(sentence),
-        latency::answer_notes(&quoted),
-        join_sentence(&quoted),
-        marks_sentence(&quoted),
-    ];
-    Some(present(sentences).join(" "))
+    let mut statement = quoting(context, topic, text, &quoted, &[metric]);
+    statement.sentences.extend(join_sentence(&quoted));
+    Some(statement)
 }
 
-fn outage_sentences(context: &Context<'_>) -> Option<String> {
-    let sentence = failover::outage_for_abstract(context)?;
-    let marks = marks_sentence(&failover::main_groups(context)?[..1]);
-    Some(present([Some(sentence), marks]).join(" "))
+fn before_and_after(versions: &Versions<'_, '_>) -> Option<Statement> {
+    Some(Statement {
+        topic: "the two versions".to_owned(),
+        sentences: present([
+            Some(versions.headline()?),
+            latency::note_on_versions_headline(versions),
+        ]),
+        causes: Vec::new(),
+        has_caveats: !versions.caveats().is_empty(),
+    })
 }
 
-/// Gives the reasons why the tables mark the `quoted` values, because an abstract is read alone.
-fn marks_sentence(quoted: &[&Group<'_>]) -> Option<String> {
-    let reasons = doubts::reasons(&cells::doubts(quoted));
-    if reasons.is_empty() {
-        return None;
-    }
-    Some(format!(
-        "This measurement has a caveat: {}.",
-        reasons.join("; ")
-    ))
+fn outage(context: &Context<'_>) -> Option<Statement> {
+    let quoted = &failover::main_groups(context)?[..1];
+    let sentences = present([
+        failover::outage_for_abstract(context),
+        failover::lost_quorum_for_abstract(context),
+    ]);
+    (!sentences.is_empty()).then(|| Statement {
+        topic: "the write outage".to_owned(),
+        sentences,
+        causes: Marks::new(context, quoted, &[]).causes(),
+        has_caveats: false,
+    })
 }

@@ -14,10 +14,10 @@ use crate::groups::faults::has_unknown_outage;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference};
-use crate::lists::{listed, present, text_if};
+use crate::lists::{capitalized, listed, present, text_if};
 use crate::number::{percent_off, sig3};
 use crate::report::document::{Text, doubts};
-use crate::report::sections::finding::Form;
+use crate::report::sections::finding::{Finding, Form, Marks};
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::versions::Versions;
@@ -44,6 +44,8 @@ pub(super) struct Conclusion {
     pub(super) reasons: Vec<String>,
     /// The limitations of these measurements.
     pub(super) caveats: Vec<String>,
+    /// What may have distorted them.
+    pub(super) causes: Vec<String>,
 }
 
 impl Conclusion {
@@ -60,56 +62,108 @@ impl Conclusion {
             lesson,
             reasons: reasons.into_iter().flatten().collect(),
             caveats,
+            causes: Marks::new(context, groups, &[]).causes(),
         })
     }
 }
 
-/// Draws one conclusion, if the results allow it.
-type Rule = fn(&Context<'_>) -> Option<Conclusion>;
+/// How a conclusion is drawn.
+struct Rule {
+    /// Returns `None` if the results do not allow the conclusion.
+    draw: fn(&Context<'_>) -> Option<Conclusion>,
+    /// Whether the finding of an experiment has the conclusion's values.
+    is_stated_by: fn(&Finding) -> bool,
+    /// Whether the lesson judges the values and does not repeat them.
+    is_verdict: bool,
+}
+
+const ACTOR_DESIGN: Rule = Rule {
+    draw: actor_design_conclusion,
+    is_stated_by: |_| false,
+    is_verdict: true,
+};
 
 /// The conclusions on performance, in the order of the questions.
 const RULES: [Rule; 5] = [
-    consensus_conclusion,
-    delay_conclusion,
-    placement_conclusion,
-    outage_conclusion,
-    replicas_conclusion,
+    Rule {
+        draw: consensus_conclusion,
+        is_stated_by: |_| false,
+        is_verdict: false,
+    },
+    Rule {
+        draw: delay_conclusion,
+        is_stated_by: |finding| matches!(finding.setting(), Some(Setting::Rtt | Setting::SyncTime)),
+        is_verdict: false,
+    },
+    Rule {
+        draw: placement_conclusion,
+        is_stated_by: |_| false,
+        is_verdict: false,
+    },
+    Rule {
+        draw: outage_conclusion,
+        is_stated_by: |finding| finding.anchor == "failover",
+        is_verdict: true,
+    },
+    Rule {
+        draw: replicas_conclusion,
+        is_stated_by: |finding| finding.setting() == Some(Setting::Replicas),
+        is_verdict: false,
+    },
 ];
+
+impl Rule {
+    /// An experiment with a subsection may meet the preconditions too, as a single failover does.
+    /// Its own item then has the values.
+    fn apply(&self, results: &Results<'_>, experiments: &[Experiment<'_>]) -> Option<Conclusion> {
+        let on_questions = (self.draw)(&results.questions.context);
+        if on_questions.is_some() || experiments.is_empty() {
+            return on_questions;
+        }
+        let mut conclusion = (self.draw)(results.whole)?;
+        let mut findings = experiments
+            .iter()
+            .flat_map(|one| one.quoted_in(Form::WithRatio));
+        if !findings.any(self.is_stated_by) {
+            return Some(conclusion);
+        }
+        conclusion.reasons.clear();
+        conclusion.caveats.clear();
+        self.is_verdict.then_some(conclusion)
+    }
+}
 
 /// Whether the results allow a conclusion on one of the paper's hypotheses.
 pub(super) fn has_any(context: &Context<'_>) -> bool {
-    actor_design_conclusion(context).is_some() || RULES.iter().any(|rule| rule(context).is_some())
+    let mut rules = [&ACTOR_DESIGN].into_iter().chain(&RULES);
+    rules.any(|rule| (rule.draw)(context).is_some())
 }
 
 /// Returns the list of conclusions: those on the questions, and then the result of each experiment.
 pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> String {
-    let questions = &results.questions.context;
-    // An experiment with a subsection may meet the preconditions too, as a single failover does.
-    let draw = |rule: Rule| match rule(questions) {
-        None if !experiments.is_empty() => rule(results.whole),
-        conclusion => conclusion,
-    };
     let mut all = present([
-        draw(actor_design_conclusion),
+        ACTOR_DESIGN.apply(results, experiments),
         consistency_conclusion(&results.presented.context, results.verdict),
-        chat_conclusion(questions),
+        chat_conclusion(&results.questions.context),
     ]);
-    all.extend(RULES.into_iter().filter_map(draw));
+    all.extend(
+        RULES
+            .iter()
+            .filter_map(|rule| rule.apply(results, experiments)),
+    );
     all.extend(results.versions.as_ref().and_then(versions_conclusion));
-    itemize(
-        all.iter().map(item).chain(
-            experiments
-                .iter()
-                .map(|one| experiment_item(one, experiments)),
-        ),
-    )
+    let on_experiments = experiments
+        .iter()
+        .map(|one| experiment_item(one, experiments));
+    itemize(all.iter().map(item).chain(on_experiments))
 }
 
 fn experiment_item(experiment: &Experiment<'_>, all: &[Experiment<'_>]) -> String {
-    let heading = prose(&Text::plain(&experiment.heading));
+    let subject = capitalized(&experiment.subject(Form::WithRatio, all));
+    let subject = prose(&Text::plain(subject));
     let findings = prose(&Text::plain(experiment.findings_in(Form::WithRatio, all)));
     format!(
-        "\\textbf{{{heading}}} (Section~{}). {findings}",
+        "\\textbf{{{subject}}} (Section~{}). {findings}",
         experiment.reference()
     )
 }
@@ -139,6 +193,7 @@ fn versions_conclusion(versions: &Versions<'_, '_>) -> Option<Conclusion> {
         lesson: versions.headline()?,
         reasons: Vec::new(),
         caveats,
+        causes: Vec::new(),
     })
 }
 
@@ -347,7 +402,7 @@ pub(super) fn consensus_conclusion(context: &Context<'_>) -> Option<Conclusion> 
     let ceilings = others
         .iter()
         .filter_map(|other| ceiling(other, &context.groups));
-    let ceiling_doubts = cells::doubts(&ceilings.collect::<Vec<_>>());
+    let ceiling_marks = Marks::new(context, &ceilings.collect::<Vec<_>>(), &[]);
     let mut conclusion = Conclusion::new(
         context,
         &others,
@@ -358,9 +413,8 @@ pub(super) fn consensus_conclusion(context: &Context<'_>) -> Option<Conclusion> 
             single,
         ],
     )?;
-    conclusion
-        .caveats
-        .extend(doubts::sentences(&ceiling_doubts));
+    conclusion.caveats.extend(ceiling_marks.sentences());
+    conclusion.causes.extend(ceiling_marks.causes());
     Some(conclusion)
 }
 

@@ -10,6 +10,7 @@ use crate::input::data::{Data, Source};
 use crate::lists::{distinct, grouped_by, listed, present, span};
 use crate::number::sig3;
 use crate::report::document::{Block, Cell, Table, TableId, Text};
+use crate::report::sections::finding::Form;
 use crate::report::sections::results::systems;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::{threats, warnings};
@@ -26,25 +27,27 @@ pub(super) fn threats(
 ) -> String {
     let mut parts = Vec::new();
     if !questions.directories.is_empty() {
-        parts.push(("The answers to the questions", &questions.context));
+        parts.push((
+            "The answers to the questions".to_owned(),
+            &questions.context,
+        ));
     }
-    parts.extend(
-        experiments
-            .iter()
-            .map(|experiment| (experiment.heading.as_str(), experiment.context())),
-    );
+    for experiment in experiments {
+        let subject = experiment.subject(Form::Full, experiments);
+        parts.push((format!("The results on {subject}"), experiment.context()));
+    }
     let mut text = list(&threats::threats(presented));
     if !experiments.is_empty()
         && let Some(machines) = machines(presented.data)
     {
         text += &paragraph(&Text::plain(machines));
     }
-    for (heading, context) in &parts {
+    for (title, context) in &parts {
         let warnings = warnings::sentences(context, Audience::Examiner).join(" ");
         text += &paragraph(&if parts.len() == 1 || warnings.is_empty() {
             Text::plain(warnings)
         } else {
-            Text::emphasis(format!("{heading}.")).then(Text::plain(format!(" {warnings}")))
+            Text::emphasis(format!("{title}.")).then(Text::plain(format!(" {warnings}")))
         });
     }
     text

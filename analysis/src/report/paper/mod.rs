@@ -21,6 +21,7 @@ mod questions;
 mod replicas;
 mod saturation;
 mod speed;
+mod statements;
 mod typical_chat;
 mod workloads;
 
@@ -33,9 +34,10 @@ use telegraft_formats::results::Percentile;
 
 use crate::input::arguments::Arguments;
 use crate::input::data::Data;
-use crate::lists::{present, text_if};
+use crate::lists::{capitalized, present, text_if};
 use crate::report::output::table::latex::escape::escape;
 use crate::report::output::values;
+use crate::report::sections::finding::Form;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary::{self, Summary};
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
@@ -228,8 +230,8 @@ fn texts_and_plots(
     );
     let inputs: String = experiments.iter().map(Experiment::input).collect();
     let aspects = experiments.iter().map(|experiment| {
-        let heading = escape(&experiment.heading);
-        format!("\\item {heading} (Section~{}).\n", experiment.reference())
+        let subject = escape(&capitalized(&experiment.subject(Form::Full, experiments)));
+        format!("\\item {subject} (Section~{}).\n", experiment.reference())
     });
     let mut texts: Vec<(String, String)> = [
         ("abstract", abstract_text::latex(results, experiments)),

@@ -325,6 +325,7 @@ fn throughput_section(report: &PartReport<'_>, has_experiments: bool) -> PaperSe
         overview.caveats.extend(empty.caveats);
     }
     let mut secondary_findings = transports::ceilings(context);
+    secondary_findings.extend(conclusions::below_ceiling(context));
     for question in [Question::Workload, Question::Disk, Question::Limit] {
         secondary_findings.extend(summary.answers_to(question).map(str::to_owned));
     }

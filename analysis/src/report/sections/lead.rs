@@ -1,5 +1,5 @@
-//! The first screen of a page: what was measured, the verdict, the warnings, two plots and the main
-//! table.
+//! The first screen of a page: what was measured, the verdict, the warnings, the findings, two plots
+//! and the main table.
 
 use telegraft_formats::settings::Setting;
 
@@ -83,13 +83,16 @@ pub(super) fn blocks(
     let mut lead = Section::new("", "");
     lead.blocks
         .push(Block::Answer(Text::plain(&summary.verdict)));
-    // The result of a search is its highest rate, so that follows the verdict directly.
+    lead.warnings(warnings::marked_sentences(context));
     let capacities = summary.answers_to(Question::Limit).map(Text::plain);
     lead.blocks.extend(capacities.map(Block::Answer));
-    lead.warnings(warnings::marked_sentences(context));
     let by_experiment = experiments::findings(context);
     let has_several_experiments = !by_experiment.is_empty();
     lead.list(by_experiment);
+    let links = links(context, sections, has_several_experiments);
+    if !links.is_empty() {
+        lead.blocks.push(Block::Links(links));
+    }
     let names = plot_prefixes(context);
     let plots = names.iter().filter_map(|name| take_plot(sections, name));
     lead.figures(plots.take(OPEN_PLOTS));
@@ -110,10 +113,6 @@ pub(super) fn blocks(
             lead.blocks.extend(tables);
         }
     }
-    let links = links(context, sections, has_several_experiments);
-    if !links.is_empty() {
-        lead.blocks.push(Block::Links(links));
-    }
     lead.blocks
 }
 
@@ -121,13 +120,11 @@ fn is_stress_table(block: &Block) -> bool {
     matches!(block, Block::Table(table) if table.id() == Some(TableId::StressRuns))
 }
 
-/// Returns the findings and the other answers. A sweep has no main configuration, so its topics have
-/// no answers of their own. Several experiments have their findings above the plots instead.
+/// Returns the findings and the other answers. A sweep has no main configuration, so it has only its
+/// findings. Several experiments have theirs in a list instead.
 fn links(context: &Context<'_>, sections: &[Section], has_several_experiments: bool) -> Vec<Link> {
     let mut findings = finding::beyond_answers(context);
-    if findings.len() > MAX_FINDINGS {
-        findings.clear();
-    }
+    findings.truncate(MAX_FINDINGS);
     let mut answers: Vec<(&str, Text)> = Vec::new();
     if !has_several_experiments {
         answers.extend(

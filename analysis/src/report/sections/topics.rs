@@ -9,10 +9,10 @@ use super::results::{
     latency, places, replica_costs, replicas, settings, slos, speed, stages, sweep, systems,
     transports,
 };
-use super::{figures, original, over_time, runs, sweep_figures};
+use super::{figures, finding, original, over_time, runs, sweep_figures};
 use crate::groups::metric::Metric;
 use crate::lists::distinct;
-use crate::report::document::{Block, Figure, Section, Table, TableId, Text};
+use crate::report::document::{Block, Figure, Section, Text};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::capitalized;
 use crate::report::wording::varied::Varied;
@@ -21,8 +21,8 @@ use crate::report::wording::varied::Varied;
 struct Topic {
     anchor: &'static str,
     title: &'static str,
-    /// The table that replaces the answer in a sweep.
-    table: TableId,
+    /// The section gives these metrics of each configuration, if it has no other answer.
+    metrics: &'static [Metric],
     /// The sentences that begin the section and appear in the summary. The first context has only
     /// the subject's results ([`Context::subject_only`]). The second has those of all systems, for
     /// ranking and comparisons.
@@ -36,16 +36,6 @@ struct Ranked {
     rank: Rank,
     question: Question,
     text: Text,
-}
-
-impl Ranked {
-    fn new(rank: Rank, question: Question, text: Text) -> Self {
-        Ranked {
-            rank,
-            question,
-            text,
-        }
-    }
 }
 
 /// The order of the answers in the summary. Answers of equal rank keep the order of their topics.
@@ -70,11 +60,16 @@ enum Rank {
 /// Tells the topic of latency from the other one that answers [`Question::Latency`].
 pub(super) const LATENCY_ANCHOR: &str = "latency";
 
+const THROUGHPUT: &[Metric] = &[Metric::AchievedPerS];
+const LATENCY: &[Metric] = &[Metric::P50, Metric::P99];
+const LOAD: &[Metric] = &[Metric::AchievedPerS, Metric::P50];
+const RECOVERY: &[Metric] = &[Metric::Outage, Metric::CatchUp];
+
 const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "speed",
         title: "How fast is the cluster?",
-        table: TableId::Results,
+        metrics: THROUGHPUT,
         answers: |context, _| speed_answers(context),
         content: |context, section| {
             section.figures(capacity::figures(context));
@@ -83,7 +78,7 @@ const TOPICS: [Topic; 11] = [
             section.figures(sweep_figures::workloads(context));
             section.figures(over_time::timelines_without_faults(context));
             section.table(transports::table(context));
-            add_table_as_answer(section, speed::throughput(context));
+            section.table(speed::throughput(context));
             section.table(efficiency::table(context));
             section.table(find_max::table(context));
         },
@@ -91,7 +86,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: LATENCY_ANCHOR,
         title: "How long does an operation take?",
-        table: TableId::Results,
+        metrics: LATENCY,
         answers: |context, _| {
             let rank = subject_if(delivery::is_the_subject(context));
             ranked(rank, Question::Latency, latency::answer(context))
@@ -99,7 +94,7 @@ const TOPICS: [Topic; 11] = [
         content: |context, section| {
             section.table(delivery::table(context));
             figures::add_to_latency(context, section);
-            add_table_as_answer(section, latency::response(context));
+            section.table(latency::response(context));
             section.appendix(latency::intervals(context));
             section.table(latency::open(context));
             section.appendix(latency::service(context));
@@ -111,25 +106,25 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "replicas",
         title: "What do more replicas change?",
-        table: TableId::Results,
+        metrics: LOAD,
         answers: |context, all_systems| {
             let rank = setting_rank(all_systems, Setting::Replicas);
             if are_replicas_a_setting(context) {
                 let text = sweep::effects::answer(context, Setting::Replicas);
-                return vec![Ranked::new(rank, Question::Replicas, text)];
+                return ranked(rank, Question::Replicas, text);
             }
             ranked(rank, Question::Replicas, replicas::answer(context))
         },
         content: |context, section| {
             section.figures(plots(context, |varied| varied.setting == Setting::Replicas));
             section.table(replica_costs::table(context));
-            add_table_as_answer(section, replicas::table(context));
+            section.table(replicas::table(context));
         },
     },
     Topic {
         anchor: "settings",
         title: "What do the workload and the settings change?",
-        table: TableId::Results,
+        metrics: LOAD,
         answers: settings_answers,
         content: |context, section| {
             section.figures(plots(context, |varied| {
@@ -149,14 +144,14 @@ const TOPICS: [Topic; 11] = [
                 section.table(sweep::effects::table(context));
             }
             section.table(floor::table(context));
-            add_table_as_answer(section, settings::table(context));
+            section.table(settings::table(context));
             section.table(settings::read_modes(context));
         },
     },
     Topic {
         anchor: "places",
         title: "What does geo-distribution cost?",
-        table: TableId::Places,
+        metrics: LATENCY,
         answers: |context, _| {
             let texts = places::answers(context);
             let rank = match places::is_the_subject(context) {
@@ -168,7 +163,7 @@ const TOPICS: [Topic; 11] = [
         },
         content: |context, section| {
             section.warnings(places::warnings(context));
-            add_table_as_answer(section, places::table(context));
+            section.table(places::table(context));
             if !places::has_sites(context) {
                 section.title = "What does one slow disk cost?".into();
             }
@@ -177,7 +172,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "failover",
         title: "How does a fault affect writes?",
-        table: TableId::Failover,
+        metrics: RECOVERY,
         answers: |context, all_systems| {
             // If systems are compared, this answer compares them too, and follows the one on their
             // speed.
@@ -203,7 +198,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "elections",
         title: "How long does an election take?",
-        table: TableId::Elections,
+        metrics: &[Metric::ElectionTime],
         answers: |context, _| {
             // A new variant would break the public `Question`, and an election is part of a
             // failover.
@@ -220,7 +215,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "actors",
         title: "How does the actor model serve Raft?",
-        table: TableId::Actors,
+        metrics: &[Metric::AchievedPerS, Metric::P99],
         // The experiment varies the settings of the actor.
         answers: |context, _| ranked(Rank::Normal, Question::Sweep, actors::answer(context)),
         content: |context, section| {
@@ -232,7 +227,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "growth",
         title: "What does maintenance cost?",
-        table: TableId::Maintenance,
+        metrics: &[Metric::JoinTime],
         answers: |context, _| ranked(Rank::Normal, Question::Latency, growth::answer(context)),
         content: |context, section| {
             section.list(growth::findings(context));
@@ -243,12 +238,12 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "systems",
         title: "How do other systems compare?",
-        table: TableId::Systems,
+        metrics: LOAD,
         answers: |_, all_systems| {
             let rank = setting_rank(all_systems, Setting::System);
             if all_systems.is_sweep() && rank != Rank::Normal {
                 let text = sweep::effects::answer(all_systems, Setting::System);
-                return vec![Ranked::new(rank, Question::Systems, text)];
+                return ranked(rank, Question::Systems, text);
             }
             ranked(rank, Question::Systems, systems::answer(all_systems))
         },
@@ -263,7 +258,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "original",
         title: "How does it compare with the original?",
-        table: TableId::Original,
+        metrics: &[],
         answers: |_, _| Vec::new(),
         content: |context, section| section.table(original::table(context)),
     },
@@ -271,8 +266,7 @@ const TOPICS: [Topic; 11] = [
 
 fn speed_answers(context: &Context<'_>) -> Vec<Ranked> {
     let mut answers = if context.is_sweep() {
-        let text = Text::table_reference(TableId::Results);
-        vec![Ranked::new(Rank::Peak, Question::Speed, text)]
+        ranked(Rank::Peak, Question::Speed, values(context, THROUGHPUT))
     } else {
         ranked(Rank::Normal, Question::Speed, speed::answer(context))
     };
@@ -287,7 +281,7 @@ fn settings_answers(context: &Context<'_>, all_systems: &Context<'_>) -> Vec<Ran
     for varied in context.swept().filter(|varied| varied.is_general_setting()) {
         let rank = setting_rank(all_systems, varied.setting);
         let text = sweep::effects::answer(context, varied.setting);
-        answers.push(Ranked::new(rank, Question::Sweep, text));
+        answers.extend(ranked(rank, Question::Sweep, text));
     }
     let workloads = speed::by_workload(context);
     answers.extend(ranked(Rank::Normal, Question::Workload, workloads));
@@ -390,6 +384,14 @@ pub(super) fn sections(context: &Context<'_>) -> Vec<Section> {
             )));
         }
         (topic.content)(context, &mut section);
+        let has_table = |block: &Block| matches!(block, Block::Table(table) if !table.is_blank());
+        let has_answer = |block: &Block| matches!(block, Block::Answer(_));
+        if section.blocks.iter().any(has_table)
+            && !section.blocks.iter().any(has_answer)
+            && let Some(text) = values(context, topic.metrics)
+        {
+            section.blocks.insert(0, Block::Answer(Text::plain(text)));
+        }
         sections.push(section);
     }
     sections
@@ -410,28 +412,53 @@ fn answers_by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
     }
     if context.is_sweep() {
         for (topic, answers) in TOPICS.iter().zip(&mut all) {
-            for answer in answers {
-                // The other answers describe a main configuration, which a sweep lacks.
-                let is_on_swept_setting = matches!(
-                    answer.rank,
-                    Rank::Swept {
-                        is_follow_up: false,
-                        ..
-                    }
-                );
-                let is_table_blank =
-                    topic.table == TableId::Failover && failover::table(context).is_blank();
-                if !is_on_swept_setting && answer.question != Question::Limit && !is_table_blank {
-                    answer.text = Text::table_reference(topic.table);
-                }
-            }
+            replace_main_configuration(context, topic, answers);
         }
     }
     all
 }
 
+/// A sweep has no main configuration. So the values of all configurations replace each answer that
+/// is not about a swept setting.
+fn replace_main_configuration(context: &Context<'_>, topic: &Topic, answers: &mut [Ranked]) {
+    let is_on_sweep = |answer: &Ranked| {
+        answer.question == Question::Limit
+            || matches!(
+                answer.rank,
+                Rank::Peak
+                    | Rank::Swept {
+                        is_follow_up: false,
+                        ..
+                    }
+            )
+    };
+    if answers.iter().all(is_on_sweep) {
+        return;
+    }
+    let Some(text) = values(context, topic.metrics) else {
+        return;
+    };
+    for answer in answers.iter_mut().filter(|answer| !is_on_sweep(answer)) {
+        answer.text = Text::plain(&text);
+    }
+}
+
+/// Gives these metrics of each configuration, or of those with the lowest and the highest value.
+fn values(context: &Context<'_>, metrics: &[Metric]) -> Option<String> {
+    let finding = if metrics == RECOVERY {
+        finding::recovery(context)
+    } else {
+        finding::of_metrics(context, metrics)
+    };
+    Some(finding?.text())
+}
+
 fn ranked(rank: Rank, question: Question, texts: impl IntoIterator<Item = String>) -> Vec<Ranked> {
-    let answer = |text| Ranked::new(rank, question, Text::plain(text));
+    let answer = |text| Ranked {
+        rank,
+        question,
+        text: Text::plain(text),
+    };
     texts.into_iter().map(answer).collect()
 }
 
@@ -442,17 +469,6 @@ pub(crate) fn are_replicas_a_setting(context: &Context<'_>) -> bool {
     let mut metrics = curves.iter().map(|curve| curve[0].leading_metric());
     let has_cost = metrics.any(|metric| [Metric::AchievedPerS, Metric::P50].contains(&metric));
     !curves.is_empty() && (context.is_sweep() || !has_cost)
-}
-
-/// Adds a table. A section without findings also gets a sentence that refers to the table.
-fn add_table_as_answer(section: &mut Section, table: Table) {
-    if let Some(id) = table.id()
-        && !table.is_blank()
-        && section.sentences().next().is_none()
-    {
-        section.list(vec![Text::table_reference(id)]);
-    }
-    section.table(table);
 }
 
 fn subject_if(is_subject: bool) -> Rank {

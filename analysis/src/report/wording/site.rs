@@ -42,6 +42,12 @@ pub(crate) fn testbed(data: &Data, run: &Run) -> Option<String> {
     Some(format!("a testbed of {}{shared}", pluralize(hosts, "host")))
 }
 
+/// Whether two runs were started on one machine, even if they are in different directories.
+fn share_host(data: &Data, one: &Run, other: &Run) -> bool {
+    let host = |run: &Run| Some(&data.sources[run.source].environment.as_ref()?.host);
+    one.source == other.source || host(one).is_some() && host(one) == host(other)
+}
+
 /// Says where a run ran.
 pub(crate) fn sentence(data: &Data, run: &Run) -> String {
     let source = &data.sources[run.source];
@@ -65,8 +71,9 @@ pub(crate) fn sentence(data: &Data, run: &Run) -> String {
         };
     }
     // Only a virtual machine has CPU steal.
-    let has_steal_time = |run: &Run| run.config().machine_stolen > Some(0.0);
-    let kind = text_if(data.runs_in(run.source).any(has_steal_time), "virtual ");
+    let has_steal_time =
+        |other: &Run| other.config().machine_stolen > Some(0.0) && share_host(data, run, other);
+    let kind = text_if(data.runs.iter().any(has_steal_time), "virtual ");
     let cpus = source
         .environment
         .as_ref()

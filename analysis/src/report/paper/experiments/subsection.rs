@@ -8,7 +8,7 @@ use super::names::Name;
 use super::pieces::{Float, Piece, Pieces, is_timeline};
 use super::{Part, PartReport};
 use crate::input::system::Subject;
-use crate::lists::{distinct, text_if};
+use crate::lists::{capitalized, distinct, listed, text_if, uncapitalized};
 use crate::report::document::Text;
 use crate::report::output::table::latex::escape::escape;
 use crate::report::paper::author::Role;
@@ -78,41 +78,83 @@ impl<'r> Experiment<'r> {
         &self.report.context
     }
 
-    /// Returns the findings with their caveats, for a text that quotes `all` experiments. The short
-    /// form has only the main finding.
+    /// Returns the findings with their caveats, for a text that quotes `all` experiments.
     pub(in crate::report::paper) fn findings_in(
         &self,
         form: Form,
         all: &[Experiment<'_>],
     ) -> String {
-        let others: Vec<&Finding> = all
-            .iter()
-            .filter(|other| other.name.id != self.name.id)
-            .filter(|other| other.other_system == self.other_system)
-            .flat_map(|other| other.quoted_in(form))
-            .collect();
         let text = match self.quoted_in(form) {
-            [] => format!("The experiment on {} has no valid run.", self.topic()),
-            findings => finding::paragraph_in(form, findings, &others),
+            [] => format!("{} has no valid run.", capitalized(&self.by_name())),
+            findings => finding::paragraph_in(form, findings, &self.others(form, all)),
         };
-        // ⚠ Another system's result must not read as that of the main system.
+        self.with_system(text)
+    }
+
+    /// Returns the sentences of the main finding, for an abstract that quotes `all` experiments.
+    pub(in crate::report::paper) fn headline(&self, all: &[Experiment<'_>]) -> Vec<String> {
+        let Some(main) = self.findings.first() else {
+            return vec![self.findings_in(Form::Short, all)];
+        };
+        let mut sentences = main.standalone(&self.others(Form::Short, all));
+        if self.needs_name(Form::Short, all) {
+            sentences[0] = format!("In {}, {}", self.by_name(), uncapitalized(&sentences[0]));
+        }
+        sentences[0] = self.with_system(sentences[0].clone());
+        sentences
+    }
+
+    /// ⚠ Another system's result must not read as that of the main system.
+    fn with_system(&self, text: String) -> String {
         match self.other_system {
             Some(system) => format!("For {system}: {text}"),
             None => text,
         }
     }
 
-    fn quoted_in(&self, form: Form) -> &[Finding] {
+    /// The short form has only the main finding.
+    pub(in crate::report::paper) fn quoted_in(&self, form: Form) -> &[Finding] {
         match form {
             Form::Short => &self.findings[..self.findings.len().min(1)],
             Form::WithRatio | Form::Full => &self.findings,
         }
     }
 
-    /// Returns the heading as a part of a sentence.
-    fn topic(&self) -> String {
-        let (initial, rest) = self.heading.split_at(1);
-        initial.to_lowercase() + rest
+    /// Returns the findings of the other experiments on the same system.
+    fn others<'e>(&self, form: Form, all: &'e [Experiment<'_>]) -> Vec<&'e Finding> {
+        all.iter()
+            .filter(|other| other.name.id != self.name.id)
+            .filter(|other| other.other_system == self.other_system)
+            .flat_map(|other| other.quoted_in(form))
+            .collect()
+    }
+
+    /// Tells the experiment from `all` others, in words that can follow "the results on". ⚠ Only
+    /// the subsection has the heading, because its author may change that.
+    pub(in crate::report::paper) fn subject(&self, form: Form, all: &[Experiment<'_>]) -> String {
+        if self.needs_name(form, all) {
+            self.by_name()
+        } else {
+            self.topics(form)
+        }
+    }
+
+    fn needs_name(&self, form: Form, all: &[Experiment<'_>]) -> bool {
+        let topics = self.topics(form);
+        let is_alike =
+            |other: &Experiment<'_>| other.name.id != self.name.id && other.topics(form) == topics;
+        self.is_named || topics.is_empty() || all.iter().any(is_alike)
+    }
+
+    fn topics(&self, form: Form) -> String {
+        listed(
+            distinct(self.quoted_in(form).iter().map(Finding::topic)),
+            "and",
+        )
+    }
+
+    fn by_name(&self) -> String {
+        format!("the experiment “{}”", self.name.readable)
     }
 
     pub(in crate::report::paper) fn input(&self) -> String {
@@ -231,12 +273,11 @@ impl<'r> Experiment<'r> {
             }
             Float::Table(table) => {
                 let mut table = table.as_ref().clone();
-                // A table may float away from its subsection, and two headings may be equal.
-                let name = text_if(self.is_named, format!(" “{}”", self.name.readable));
+                // A table may float away from its subsection.
                 table.own_title = Some(format!(
-                    "{} (experiment{name} on {})",
+                    "{} (experiment “{}”)",
                     table.title(),
-                    self.topic()
+                    self.name.readable
                 ));
                 table.name = self.label(piece);
                 table.caveats.retain(|caveat| !stated.contains(caveat));

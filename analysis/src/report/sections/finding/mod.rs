@@ -7,14 +7,17 @@
 //! |---|---|
 //! | `readings.rs` | chooses the values of each configuration |
 //! | `../results/sweep/step.rs` | chooses the configurations that a finding on a setting compares |
+//! | `marks.rs` | the marks and notes on the quoted values |
 //! | `names.rs` | the names of configurations |
 //! | `sentence.rs` | the words of each [`Form`] |
 
+mod marks;
 pub(crate) mod names;
 mod readings;
 mod sentence;
 
-pub(crate) use readings::common_faults;
+pub(crate) use marks::Marks;
+pub(crate) use readings::{common_faults, of_metrics, recovery};
 pub(crate) use sentence::{Form, paragraph, paragraph_in};
 use telegraft_formats::settings::Setting;
 
@@ -28,10 +31,9 @@ use crate::groups::measurement::Measurement;
 use crate::groups::metric::{Metric, PooledValue};
 use crate::input::op::ALL;
 use crate::lists::{present, up_to};
-use crate::report::document::{Doubt, doubts};
-use crate::report::wording::cells;
-use crate::report::wording::context::{Context, excluded_runs_note};
-use crate::report::wording::description::{Description, Scope};
+use crate::report::document::Shown;
+use crate::report::wording::context::Context;
+use crate::report::wording::description::{Description, Scope, title};
 use crate::report::wording::effects::change::MetricChange;
 
 /// The most configurations that a caveat names.
@@ -46,11 +48,13 @@ pub(super) const MAX_READINGS: usize = 6;
 /// One result of an experiment.
 pub(crate) struct Finding {
     /// The anchor of the report's section that has the details.
-    pub(super) anchor: &'static str,
+    pub(crate) anchor: &'static str,
     pub(super) content: Content,
     pub(super) qualifiers: Qualifiers,
-    /// What readers must know before they quote the result, as sentences.
+    /// What readers must know before they quote the result, in one sentence each. None has the
+    /// label of a table's row.
     pub(super) caveats: Vec<String>,
+    pub(crate) marks: Marks,
 }
 
 /// What the short forms say of the set-up. The full form stands beside the whole set-up.
@@ -73,6 +77,8 @@ pub(super) enum Content {
     },
     /// The answer of a section, which already says all.
     Answer {
+        /// See [`Finding::topic`].
+        topic: &'static str,
         full: String,
         short: String,
     },
@@ -80,6 +86,7 @@ pub(super) enum Content {
 
 /// Two values of one setting, and what changes between them.
 pub(super) struct Step {
+    pub(super) setting: Setting,
     /// Each names the setting with its value.
     pub(super) sides: [String; 2],
     /// The values of the other swept settings. May be empty.
@@ -131,7 +138,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Finding> {
     if let Some(highest_rates) = highest_rates(context) {
         return vec![highest_rates];
     }
-    let mut all = present([readings::recovery(context)]);
+    let mut all = present([recovery(context)]);
     if !context.is_sweep() {
         all.extend(election_times(context));
         all.extend(delivery_latency(context));
@@ -144,12 +151,12 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Finding> {
         all.extend(step::systems_without_faults(context));
     }
     if all.is_empty() {
-        all.extend(readings::load(context));
+        all.extend(of_metrics(context, &[Metric::AchievedPerS, Metric::P50]));
     }
     with_failures(context, all)
 }
 
-/// Returns the finding on the only swept setting, for its section.
+/// Returns the finding on a swept setting, for its section.
 pub(crate) fn on_setting(context: &Context<'_>, setting: Setting) -> Option<Finding> {
     with_failures(context, vec![step::end_to_end(context, setting)?]).pop()
 }
@@ -167,7 +174,11 @@ fn with_failures(context: &Context<'_>, mut all: Vec<Finding>) -> Vec<Finding> {
         if subject.is_program() && !measured.iter().any(|group| context.is_subject(group)) {
             // ⚠ Another system's result must not read as that of a user's program.
             let sentence = format!("The program {} has no valid run.", subject.name());
-            return vec![Finding::from_sentence(first.anchor, sentence)];
+            return vec![Finding::from_sentence(
+                first.anchor,
+                "the program",
+                sentence,
+            )];
         }
         first.caveats.extend(missing_results(context, &failed));
     }
@@ -195,21 +206,27 @@ pub(super) fn beyond_answers(context: &Context<'_>) -> Vec<Finding> {
     if context.is_sweep() {
         findings(context)
     } else if context.is_users_experiment() || sweep::groups(context).len() == 1 {
-        present([readings::recovery(context)])
+        present([recovery(context)])
     } else {
         Vec::new()
     }
 }
 
 fn highest_rates(context: &Context<'_>) -> Option<Finding> {
-    let full = capacity::answer(context)?;
-    let short = capacity::short_answer(context)?;
     let probes = sweep::groups(context);
     Some(Finding {
         anchor: "speed",
-        content: Content::Answer { full, short },
+        content: Content::Answer {
+            topic: "the highest rate",
+            full: capacity::without_disturbances(context, Form::Full)?,
+            short: capacity::without_disturbances(context, Form::Short)?,
+        },
         qualifiers: qualifiers(context, &probes, &[], &[]),
         caveats: Vec::new(),
+        marks: Marks {
+            doubts: capacity::disturbances(context),
+            ..Marks::default()
+        },
     })
 }
 
@@ -218,24 +235,30 @@ fn election_times(context: &Context<'_>) -> Option<Finding> {
     let quoted = elections::quoted(context);
     let mut named = Setting::ALL.to_vec();
     named.retain(|setting| setting.is_condition() || *setting == Setting::ElectionTimeout);
-    let doubts = quoted.iter().copied().flat_map(cells::election_doubts);
     Some(Finding {
         qualifiers: qualifiers(context, &quoted, &named, &[]),
-        caveats: doubts::sentences(&doubts.collect::<Vec<_>>()),
-        ..Finding::from_sentence("elections", answer)
+        marks: Marks {
+            // The answer names the timeouts, so it needs no note on them.
+            shown: Shown::default(),
+            ..Marks::new(context, &quoted, &[Metric::ElectionTime])
+        },
+        ..Finding::from_sentence("elections", "elections", answer)
     })
 }
 
 fn delivery_latency(context: &Context<'_>) -> Option<Finding> {
     let directory = latency::main_group(context)?.directory();
-    let full = delivery::answer(context, directory)?;
-    let short = delivery::short_answer(context, directory)?;
     let quoted = delivery::quoted(context, directory);
     Some(Finding {
         anchor: "latency",
-        content: Content::Answer { full, short },
+        content: Content::Answer {
+            topic: "deliveries",
+            full: delivery::answer(context, directory)?,
+            short: delivery::short_answer(context, directory)?,
+        },
         qualifiers: qualifiers(context, &quoted, &[], &[]),
-        caveats: marks(context, &quoted),
+        caveats: Vec::new(),
+        marks: Marks::new(context, &quoted, &[Metric::DeliveryLatency]),
     })
 }
 
@@ -258,30 +281,42 @@ pub(super) fn qualifiers(
     }
 }
 
-/// Gives the reasons why the tables mark the values of the `quoted` configurations.
-pub(super) fn marks(context: &Context<'_>, quoted: &[&Group<'_>]) -> Vec<String> {
-    marks_with(quoted, &names::doubts(context, quoted))
-}
-
-fn marks_with(quoted: &[&Group<'_>], doubts: &[Doubt]) -> Vec<String> {
-    let mut sentences = doubts::sentences(doubts);
-    let mut incomplete = quoted.to_vec();
-    incomplete.retain(|group| cells::has_many_excluded(group));
-    sentences.extend(excluded_runs_note(&incomplete).map(|note| note.unmarked().content()));
-    sentences
-}
-
 impl Finding {
     /// Returns a finding whose sentence is the same in all forms.
-    pub(super) fn from_sentence(anchor: &'static str, sentence: String) -> Self {
+    pub(super) fn from_sentence(
+        anchor: &'static str,
+        topic: &'static str,
+        sentence: String,
+    ) -> Self {
         Finding {
             anchor,
             content: Content::Answer {
+                topic,
                 full: sentence.clone(),
                 short: sentence,
             },
             qualifiers: Qualifiers::default(),
             caveats: Vec::new(),
+            marks: Marks::default(),
+        }
+    }
+
+    /// Returns the setting whose values the finding compares, if it does.
+    pub(crate) fn setting(&self) -> Option<Setting> {
+        match &self.content {
+            Content::Step(step) => Some(step.setting),
+            Content::Readings { .. } | Content::Answer { .. } => None,
+        }
+    }
+
+    /// Says what the finding is about, in words that can follow "the results on".
+    pub(crate) fn topic(&self) -> String {
+        match &self.content {
+            Content::Step(step) => format!("the {}", title(step.setting)),
+            Content::Readings { faults, by_metric } => faults
+                .clone()
+                .unwrap_or_else(|| format!("the {}", by_metric[0][0].metric.header())),
+            Content::Answer { topic, .. } => (*topic).to_owned(),
         }
     }
 }

@@ -30,6 +30,9 @@ pub(crate) fn label_along(
         Key::Of(setting @ (Setting::Rtt | Setting::SyncTime)) => {
             english::setting(setting, group.config())
         }
+        Key::Of(Setting::Rate) if group.config().arrival == ArrivalModel::Trace => {
+            value(context, Setting::Rate, group)
+        }
         _ if along == Some(Setting::System) && is_missing(key) => {
             let system = value(context, Setting::System, group);
             format!("{} for {system}", varied::phrase(key, group))

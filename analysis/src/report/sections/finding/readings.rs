@@ -2,8 +2,8 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::{Content, Finding, MAX_READINGS, Reading};
-use super::{covered_groups, marks_with, names, qualifiers};
+use super::{Content, Finding, MAX_READINGS, Marks, Reading};
+use super::{covered_groups, names, qualifiers};
 use crate::groups::distortion::Distortion;
 use crate::groups::faults::{any_lost_quorum, has_unknown_outage};
 use crate::groups::group::Group;
@@ -12,10 +12,9 @@ use crate::groups::metric::Metric;
 use crate::input::run::Run;
 use crate::lists::span;
 use crate::number::sig3;
-use crate::report::document::OutputKind;
 use crate::report::sections::results::{failover, sweep};
 use crate::report::wording::context::Context;
-use crate::report::wording::{notes, phrases};
+use crate::report::wording::phrases;
 
 const SEVERAL_FAULTS: &str = "A trial with several faults counts with its longest time.";
 
@@ -31,12 +30,17 @@ struct Selection<'c, 'a> {
 }
 
 /// Gives the outage, the catch-up time and the join time of each configuration with faults.
-pub(super) fn recovery(context: &Context<'_>) -> Option<Finding> {
+pub(crate) fn recovery(context: &Context<'_>) -> Option<Finding> {
     let mut groups = measured_groups(context);
     groups.retain(|group| group.has_faults());
     let metrics = [Metric::Outage, Metric::CatchUp, Metric::JoinTime];
     let selection = Selection::new(context, &groups, &metrics)?;
-    let mut caveats = selection.caveats(context);
+    let mut caveats = selection.caveats();
+    let mut marks = selection.marks(context);
+    // A whole sentence is about that.
+    marks
+        .doubts
+        .retain(|doubt| doubt.distortion != Distortion::LostQuorum);
     let Selection {
         mut by_metric,
         quoted,
@@ -64,11 +68,6 @@ pub(super) fn recovery(context: &Context<'_>) -> Option<Finding> {
         .iter()
         .map(|&group| (names::label(context, group), group));
     caveats.extend(failover::early_leaders(labelled));
-    let measured: Vec<Metric> = by_metric
-        .iter()
-        .map(|readings| readings[0].metric)
-        .collect();
-    caveats.extend(notes::sentences(OutputKind::Finding, &measured, &quoted));
     Some(Finding {
         anchor: if by_metric[0][0].metric == Metric::JoinTime {
             "growth"
@@ -78,27 +77,22 @@ pub(super) fn recovery(context: &Context<'_>) -> Option<Finding> {
         content: Content::Readings { faults, by_metric },
         qualifiers: qualifiers(context, &quoted, &[Setting::Fault], &metrics),
         caveats,
+        marks,
     })
 }
 
-/// Gives the throughput and the p50 latency of each configuration.
-pub(super) fn load(context: &Context<'_>) -> Option<Finding> {
-    let metrics = [Metric::AchievedPerS, Metric::P50];
-    let selection = Selection::new(context, &measured_groups(context), &metrics)?;
-    let mut caveats = selection.caveats(context);
-    caveats.extend(notes::sentences(
-        OutputKind::Finding,
-        &metrics,
-        &selection.quoted,
-    ));
+/// Gives these metrics of each configuration. Returns `None` if none was measured.
+pub(crate) fn of_metrics(context: &Context<'_>, metrics: &[Metric]) -> Option<Finding> {
+    let selection = Selection::new(context, &measured_groups(context), metrics)?;
     Some(Finding {
         anchor: "speed",
-        qualifiers: qualifiers(context, &selection.quoted, &[], &metrics),
+        qualifiers: qualifiers(context, &selection.quoted, &[], metrics),
+        caveats: selection.caveats(),
+        marks: selection.marks(context),
         content: Content::Readings {
             faults: None,
             by_metric: selection.by_metric,
         },
-        caveats,
     })
 }
 
@@ -117,12 +111,14 @@ impl<'c, 'a> Selection<'c, 'a> {
         for &metric in metrics {
             let mut all = Vec::new();
             for &group in groups.iter().filter(|group| group.has(metric)) {
-                let label = names::label(context, group);
-                all.push((group, Reading::new(group, metric, label)));
+                all.push((group, Reading::new(group, metric, String::new())));
             }
             if has_only_extremes && all.len() > 2 {
                 all.sort_by(|(_, a), (_, b)| rank(a).total_cmp(&rank(b)));
                 all.drain(1..all.len() - 1);
+            }
+            for (group, reading) in &mut all {
+                reading.label = names::label(context, group);
             }
             let (groups, readings): (Vec<_>, Vec<_>) = all.into_iter().unzip();
             chosen.extend(groups);
@@ -139,7 +135,13 @@ impl<'c, 'a> Selection<'c, 'a> {
         })
     }
 
-    fn caveats(&self, context: &Context<'_>) -> Vec<String> {
+    fn marks(&self, context: &Context<'_>) -> Marks {
+        let firsts = self.by_metric.iter().map(|readings| &readings[0]);
+        let measured: Vec<Metric> = firsts.map(|reading| reading.metric).collect();
+        Marks::new(context, &self.quoted, &measured)
+    }
+
+    fn caveats(&self) -> Vec<String> {
         let mut caveats = Vec::new();
         if self.has_only_extremes {
             caveats.push(EXTREMES.to_owned());
@@ -148,10 +150,6 @@ impl<'c, 'a> Selection<'c, 'a> {
         if let Some(trials) = trials.min().and_then(phrases::few_trials) {
             caveats.push(format!("A value from {trials} has no CI."));
         }
-        let mut doubts = names::doubts(context, &self.quoted);
-        // The finding on faults has a whole sentence on that.
-        doubts.retain(|doubt| doubt.distortion != Distortion::LostQuorum);
-        caveats.extend(marks_with(&self.quoted, &doubts));
         caveats
     }
 }
@@ -163,14 +161,16 @@ fn rank(reading: &Reading) -> f64 {
 }
 
 /// Gives the gaps in writes that could not be judged.
-fn unknown_outages(groups: &[&Group<'_>]) -> Option<String> {
+fn unknown_outages(groups: &[&Group<'_>]) -> Vec<String> {
     let unknown = groups.iter().filter(|group| has_unknown_outage(group));
     let gaps_ms = unknown.flat_map(|group| group.per_trial(Run::gap_after_faults_ms));
-    let range = span(gaps_ms, sig3)?;
-    let reason = failover::UNKNOWN_OUTAGE;
-    Some(format!(
-        "{reason} The longest gap in writes was {range} ms."
-    ))
+    let Some(range) = span(gaps_ms, sig3) else {
+        return Vec::new();
+    };
+    vec![
+        failover::UNKNOWN_OUTAGE.to_owned(),
+        format!("The longest gap in writes was {range} ms."),
+    ]
 }
 
 /// Describes the faults, unless they differ in a way that the labels name. The caveats say where they

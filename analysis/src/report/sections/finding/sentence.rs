@@ -1,11 +1,14 @@
 //! Words a finding, in full or in a short form.
 
+use telegraft_formats::results::PositionRow;
+
 use super::{Content, Finding, Reading, Step};
 use crate::groups::metric::{Metric, PooledValue};
-use crate::lists::{capitalized, distinct, join_non_empty, listed, text_if};
+use crate::lists::{capitalized, distinct, join_non_empty, listed, present, text_if};
 use crate::report::document::Cell;
 use crate::report::wording::cells;
 pub(crate) use crate::report::wording::effects::change::Form;
+use crate::report::wording::effects::change::MetricChange;
 
 /// Joins the sentences of several findings in full. Their caveats follow, each once.
 pub(crate) fn paragraph(findings: &[Finding]) -> String {
@@ -13,13 +16,23 @@ pub(crate) fn paragraph(findings: &[Finding]) -> String {
 }
 
 /// Like [`paragraph`], in any form, for a text that also has the findings of `others`. Each form has
-/// all caveats.
+/// all caveats and marks.
 pub(crate) fn paragraph_in(form: Form, findings: &[Finding], others: &[&Finding]) -> String {
-    let caveats = findings.iter().flat_map(|finding| finding.caveats.clone());
-    let sentences = findings
-        .iter()
-        .map(|finding| finding.sentence(form, finding.qualifiers_beside(others)));
-    join_non_empty(sentences.chain(distinct(caveats)), " ")
+    let mut sentences = Vec::new();
+    let mut stated = Vec::new();
+    for finding in findings {
+        sentences.extend(finding.sentences(form, others, &stated));
+        if let Content::Readings { by_metric, .. } = &finding.content
+            && form != Form::Full
+        {
+            stated.extend(by_metric.iter().map(|readings| readings[0].metric));
+        }
+    }
+    for finding in findings {
+        sentences.extend(finding.caveats.clone());
+        sentences.extend(finding.marks.sentences());
+    }
+    distinct(sentences).join(" ")
 }
 
 /// Returns the remarks in parentheses after a space, or nothing.
@@ -28,15 +41,19 @@ fn parenthesized(remarks: &[&str]) -> String {
     text_if(!remarks.is_empty(), format!(" ({remarks})"))
 }
 
-fn with_conditions(sentence: &str, qualifiers: &str) -> String {
-    let conditions = format!(" Conditions: {qualifiers}.");
-    sentence.to_owned() + &text_if(!qualifiers.is_empty(), conditions)
-}
-
 impl Finding {
     /// Returns the full sentence, followed by its caveats.
     pub(crate) fn text(&self) -> String {
         paragraph(std::slice::from_ref(self))
+    }
+
+    /// Returns the short form and its caveats, for a text without tables that also has the findings
+    /// of `others`. That text must give the [causes](super::Marks::causes) of the marks.
+    pub(crate) fn standalone(&self, others: &[&Finding]) -> Vec<String> {
+        let mut sentences = self.sentences(Form::Short, others, &[]);
+        sentences.extend(self.caveats.clone());
+        sentences.extend(self.marks.notes_without_labels());
+        sentences
     }
 
     /// Returns the whole set-up if nothing else tells the finding from one of the `others`.
@@ -56,24 +73,27 @@ impl Finding {
             && self.qualifiers.needed == other.qualifiers.needed
     }
 
-    fn sentence(&self, form: Form, qualifiers: &str) -> String {
-        let qualifiers = text_if(form != Form::Full, qualifiers);
+    /// Returns the result, and its set-up if that needs a sentence. Earlier findings have `stated`
+    /// the values of some metrics, so a step gives only their ratio.
+    fn sentences(&self, form: Form, others: &[&Finding], stated: &[Metric]) -> Vec<String> {
+        let qualifiers = text_if(form != Form::Full, self.qualifiers_beside(others));
+        let set_up = (!qualifiers.is_empty()).then(|| format!("The conditions are {qualifiers}."));
         match &self.content {
-            Content::Step(step) => step.sentence(form, &qualifiers),
+            Content::Step(step) => vec![step.sentence(form, &qualifiers, stated)],
             Content::Readings { faults, by_metric } => {
                 let remark = parenthesized(&[&qualifiers]);
                 let clauses = metric_clauses(by_metric, form);
                 match faults {
-                    Some(faults) => format!("After {faults}{remark}, {clauses}."),
+                    Some(faults) => vec![format!("After {faults}{remark}, {clauses}.")],
                     None if by_metric[0].len() == 1 => {
-                        format!("{}{remark}.", capitalized(&clauses))
+                        vec![format!("{}{remark}.", capitalized(&clauses))]
                     }
                     // In parentheses, they would seem to belong to the last configuration.
-                    None => with_conditions(&(capitalized(&clauses) + "."), &qualifiers),
+                    None => present([Some(capitalized(&clauses) + "."), set_up]),
                 }
             }
-            Content::Answer { full, .. } if form == Form::Full => full.clone(),
-            Content::Answer { short, .. } => with_conditions(short, &qualifiers),
+            Content::Answer { full, .. } if form == Form::Full => vec![full.clone()],
+            Content::Answer { short, .. } => present([Some(short.clone()), set_up]),
         }
     }
 }
@@ -93,10 +113,18 @@ impl Content {
 }
 
 impl Step {
-    fn sentence(&self, form: Form, qualifiers: &str) -> String {
+    fn sentence(&self, form: Form, qualifiers: &str, stated: &[Metric]) -> String {
         let [from, to] = &self.sides;
         let conditions = parenthesized(&[&self.conditions, qualifiers]);
-        let predicates = series(self.changes.iter().map(|change| change.predicate_in(form)));
+        let predicates = series(self.changes.iter().map(|change| {
+            let is_stated = stated.iter().any(|metric| metric.header() == change.metric);
+            let values = change.values.filter(|_| !is_stated);
+            MetricChange {
+                values,
+                ..change.clone()
+            }
+            .predicate_in(form)
+        }));
         let mut clauses = vec![format!(
             "Going from {from} to {to}{conditions} {predicates}"
         )];
@@ -190,7 +218,18 @@ impl Reading {
         };
         let has_interval = form == Form::Full && interval != Cell::Unknown;
         let interval = text_if(has_interval, format!("95 % CI {}", interval.shown()));
-        value + &parenthesized(&[remark, &interval])
+        value + &parenthesized(&[remark, &interval, &self.resolution()])
+    }
+
+    /// Gives the resolution of a time that is below it. No other time can be that short.
+    fn resolution(&self) -> String {
+        let ms = PositionRow::POLL_INTERVAL_MS;
+        let known = self.measured.pooled.known();
+        let is_below = known.is_some_and(|estimate| estimate.value < ms as f64);
+        text_if(
+            self.metric == Metric::CatchUp && is_below,
+            format!("below the resolution of {ms} ms"),
+        )
     }
 
     /// For example `945 ms with 3 replicas`.

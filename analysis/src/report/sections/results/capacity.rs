@@ -12,6 +12,7 @@ use crate::report::query::{MAX_RATE, PlotLayout, Results, TableLayout, View};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::heading;
 use crate::report::wording::context::Context;
+use crate::report::wording::effects::change::Form;
 use crate::report::wording::load::{reads_note, search_note};
 use crate::report::wording::phrases::capitalized;
 use crate::report::wording::searches;
@@ -124,34 +125,40 @@ fn sentence(name: &str, capacity: &Capacity<'_>, is_short: bool) -> String {
             " This rate rests on too few samples, and needs a longer duration: its probe had {few}."
         );
     }
-    let disturbances: Vec<Doubt> = capacity
-        .disturbances()
-        .into_iter()
-        .map(Doubt::from)
-        .collect();
-    for reason in doubts::reasons(&disturbances) {
-        text += &match name {
-            "" => format!(" This result {reason}."),
-            name => format!(" The result for {name} {reason}."),
-        };
-    }
     match name {
         "" => capitalized(&text),
         name => format!("For {name}, {text}"),
     }
 }
 
-/// Gives the highest rate of each configuration, and the SLO.
+/// Gives the highest rate of each configuration, the SLO, and what may have distorted a rate.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    sentences(context, false)
+    let mut sentences = vec![without_disturbances(context, Form::Full)?];
+    for same in grouped_by(disturbances(context), |doubt| doubt.subject.clone()) {
+        for reason in doubts::reasons(&same) {
+            sentences.push(match same[0].subject.as_str() {
+                "" => format!("This result {reason}."),
+                name => format!("The result for {name} {reason}."),
+            });
+        }
+    }
+    Some(sentences.join(" "))
 }
 
-/// Like [`answer`], without the precision of a stable result.
-pub(crate) fn short_answer(context: &Context<'_>) -> Option<String> {
-    sentences(context, true)
+/// Returns the disturbances of each highest rate.
+pub(crate) fn disturbances(context: &Context<'_>) -> Vec<Doubt> {
+    let mut all = Vec::new();
+    for (name, capacity) in Capacities::new(context).configurations {
+        all.extend(capacity.disturbances().into_iter().map(|distortion| Doubt {
+            distortion,
+            subject: name.clone(),
+        }));
+    }
+    all
 }
 
-fn sentences(context: &Context<'_>, is_short: bool) -> Option<String> {
+/// Gives the highest rates and the SLO. A short form lacks the precision of a stable result.
+pub(crate) fn without_disturbances(context: &Context<'_>, form: Form) -> Option<String> {
     let Capacities {
         configurations,
         slo,
@@ -159,7 +166,7 @@ fn sentences(context: &Context<'_>, is_short: bool) -> Option<String> {
     } = Capacities::new(context);
     let sentences = configurations
         .iter()
-        .map(|(name, capacity)| sentence(name, capacity, is_short));
+        .map(|(name, capacity)| sentence(name, capacity, form != Form::Full));
     if configurations.is_empty() {
         return None;
     }

@@ -31,6 +31,9 @@ the first run, with the log's write pattern (overwrite, then fdatasync). With se
 const ON_HOSTS: &str =
     " On remote hosts, the bound includes the measured RTTs and assumes the best leader placement.";
 
+const GENERATOR_QUEUE: &str =
+    " In an open loop, latency includes any wait for a free connection in the load generator.";
+
 pub(super) const UNRELIABLE: &str = "The lower bound is unreliable: at least 10 % of a \
     configuration's operations were faster. The disk or network may have been slower when it was \
     timed than during the runs.";
@@ -187,6 +190,10 @@ fn table_of(
     if groups.iter().any(|group| group.config().hosts.is_some()) {
         caption += ON_HOSTS;
     }
+    let may_queue = |group: &&Group<'_>| group.is_open() && group.config().clients != AS_NEEDED;
+    if groups.iter().any(may_queue) {
+        caption += GENERATOR_QUEUE;
+    }
     let mut table = context.table(TableId::Floor, &caption, &groups, &columns);
     let unreliable = unreliable_directories(context);
     if groups
@@ -261,11 +268,17 @@ pub(crate) fn delay_effect(
     ))
 }
 
+/// Whether one client waits for each response before it sends again. An open loop with one
+/// connection queues in the generator, and that wait is no overhead of the cluster.
+pub(super) fn is_single_client(group: &Group<'_>) -> bool {
+    !group.is_open() && group.config().clients == 1
+}
+
 /// Returns the clusters with a single client and their lower bounds, from the first directory that
 /// has any.
 fn single_clients<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
     let mut rows = with_lower_bounds(context);
-    rows.retain(|(group, _)| group.config().clients == 1 && group.config().replicas > 1);
+    rows.retain(|(group, _)| is_single_client(group) && group.config().replicas > 1);
     keep_first_directory(rows, |(group, _)| group.directory())
 }
 

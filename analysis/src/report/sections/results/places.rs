@@ -7,7 +7,7 @@ use telegraft_formats::results::{LogStorage, Operation, OrOther};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{Kind, Targets};
 
-use super::floor::{UNRELIABLE, beats_bound};
+use super::floor::{UNRELIABLE, beats_bound, is_single_client};
 use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
@@ -280,7 +280,7 @@ fn lower_bound_finding(rows: &[Row<'_, '_>]) -> Option<String> {
     if is_unreliable(rows) {
         return None;
     }
-    let single_client = rows.iter().filter(|row| row.group.config().clients == 1);
+    let single_client = rows.iter().filter(|row| is_single_client(row.group));
     let above = single_client.map(|row| row.p50_ms - row.lower_bound_ms);
     let max_excess_ms = sig3(above.reduce(f64::max)?);
     Some(format!(

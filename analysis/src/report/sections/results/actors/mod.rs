@@ -278,20 +278,13 @@ pub(crate) fn paper_table(context: &Context<'_>) -> Table {
     table
 }
 
-/// Gives the verdict on each hypothesis. Without any, it only names the table.
+/// Gives the verdict on each hypothesis, if the runs allow one.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    if overloaded(context).is_empty() {
-        return None;
-    }
     let verdicts = verdicts(context).into_iter();
     let clauses: Vec<String> = verdicts
         .map(|verdict| verdict.judgement + &verdict.gain)
         .collect();
-    Some(if clauses.is_empty() {
-        format!("See the table “{}”.", TableId::Actors.title())
-    } else {
-        format!("Under overload, {}.", clauses.join("; "))
-    })
+    (!clauses.is_empty()).then(|| format!("Under overload, {}.", clauses.join("; ")))
 }
 
 /// Returns a paragraph for each hypothesis.

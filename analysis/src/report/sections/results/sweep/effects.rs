@@ -3,7 +3,7 @@
 use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
-use super::{command_paths, failover, label, step};
+use super::{command_paths, label, step};
 use crate::groups::faults::{differ_in_quorum, has_unknown_outage};
 use crate::groups::findings::effect_metrics;
 use crate::groups::group::Group;
@@ -15,9 +15,9 @@ use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::mean;
-use crate::report::document::{Shown, Table, TableId, Text};
+use crate::report::document::{Shown, Table};
 use crate::report::query::{Results, TableLayout, View};
-use crate::report::sections::finding::{Finding, on_setting};
+use crate::report::sections::finding::{of_metrics, on_setting};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::effects::{self, Comparison, Curve, Ratio};
@@ -249,33 +249,18 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     table
 }
 
-/// Describes the main effect of a setting. Returns `None` if a sweep varies other settings too.
-fn finding(context: &Context<'_>, setting: Setting) -> Option<Finding> {
-    if !context.is_sweep() {
-        return step::largest(context, setting);
-    }
-    if context.swept().any(|varied| varied.setting != setting) {
-        return None;
-    }
-    on_setting(context, setting)
-}
-
-/// Returns the finding on a setting, or else refers to the table with its results.
-pub(crate) fn answer(context: &Context<'_>, setting: Setting) -> Text {
-    let curves = context.curves_of(setting);
-    let table = if context.is_sweep() {
-        TableId::Results
-    } else if !setting_effects(context, setting).is_empty() {
-        TableId::Effects
-    } else if curves.iter().any(|curve| curve[0].has(Metric::Outage))
-        && !failover::table(context).is_blank()
-    {
-        TableId::Failover
+/// Describes the main effect of a setting. If no two of its values can be compared, it gives the
+/// values of each configuration. The probes of a search have neither.
+pub(crate) fn answer(context: &Context<'_>, setting: Setting) -> Option<String> {
+    let effect = if context.is_sweep() {
+        on_setting(context, setting)
     } else {
-        TableId::Summary
+        step::largest(context, setting)
     };
-    match finding(context, setting) {
-        Some(finding) => Text::plain(finding.text()),
-        None => Text::table_reference(table),
+    if effect.is_some() || context.data.has_search() {
+        return Some(effect?.text());
     }
+    let first = context.curves_of(setting).first()?[0];
+    let metrics = distinct([first.leading_metric(), first.load_metric()]);
+    Some(of_metrics(context, &metrics)?.text())
 }

@@ -13,13 +13,11 @@ use crate::groups::pairing::share_directory;
 use crate::input::op::ALL;
 use crate::lists::{capitalized, distinct, grouped_by, join_non_empty};
 use crate::lists::{listed, present, text_if, up_to};
-use crate::report::document::{OutputKind, doubts};
-use crate::report::sections::finding::{Content, Extreme, Finding, Reading, Step};
-use crate::report::sections::finding::{MAX_NAMED, MAX_READINGS, marks, names, qualifiers};
+use crate::report::sections::finding::{Content, Extreme, Finding, Marks, Reading, Step};
+use crate::report::sections::finding::{MAX_NAMED, MAX_READINGS, names, qualifiers};
 use crate::report::wording::context::{Context, keep_first_directory};
 use crate::report::wording::effects::change::MetricChange;
 use crate::report::wording::effects::{self, Comparison, Verdict};
-use crate::report::wording::{cells, notes};
 use crate::stats::Better;
 
 /// A finding has the p99 latency if that grows this many times as much as the p50.
@@ -124,7 +122,7 @@ fn saturation_alone(context: &Context<'_>, setting: Setting) -> Option<Finding> 
     Some(Finding {
         qualifiers: qualifiers(context, curve, &[setting], &[]),
         caveats: uncovered(context, setting, curve),
-        ..Finding::from_sentence(anchor(setting), sentence)
+        ..Finding::from_sentence(anchor(setting), "the offered rate", sentence)
     })
 }
 
@@ -377,6 +375,7 @@ impl<'c> Effects<'c> {
         let is_paired = share_directory(&leading.baseline.runs, &leading.changed.runs);
         let unpaired = text_if(!is_paired, "across directories");
         Step {
+            setting: self.setting,
             sides: sides.map(|group| self.phrase(group)),
             conditions: join_non_empty([settings, unpaired], ", "),
             changes: compared.iter().map(|effect| self.change(effect)).collect(),
@@ -397,14 +396,7 @@ impl<'c> Effects<'c> {
                 step.sides.clone().into_iter().zip(sides),
             ));
         }
-        if leading.metric == Metric::ElectionTime {
-            let doubts = quoted.iter().copied().flat_map(cells::election_doubts);
-            caveats.extend(doubts::sentences(&doubts.collect::<Vec<_>>()));
-        } else {
-            caveats.extend(marks(self.context, &quoted));
-        }
         let metrics: Vec<Metric> = compared.iter().map(|effect| effect.metric).collect();
-        caveats.extend(notes::sentences(OutputKind::Finding, &metrics, &quoted));
         let mut named = vec![self.setting];
         if self.setting == Setting::SlowSyncTime {
             // The name of its value has the role of the slow replica.
@@ -415,6 +407,7 @@ impl<'c> Effects<'c> {
             content: Content::Step(step),
             qualifiers: qualifiers(self.context, &quoted, &named, &[leading.metric]),
             caveats,
+            marks: Marks::new(self.context, &quoted, &metrics),
         }
     }
 }
