@@ -188,12 +188,16 @@ fn version_text(build: &BuildInfo) -> String {
 
 /// Parses one of Telegraft's own systems. Describes the choices in the help.
 pub(crate) fn system() -> impl TypedValueParser<Value = System> {
-    system_parser(System::built_in().filter(|system| driver::of(*system).package().is_none()))
+    system_parser(
+        System::ALL
+            .into_iter()
+            .filter(|system| driver::of(*system).package().is_none()),
+    )
 }
 
 /// Parses a system to measure. Describes the choices in the help.
 pub(crate) fn all_systems() -> impl TypedValueParser<Value = System> {
-    system_parser(System::built_in())
+    system_parser(System::ALL)
 }
 
 fn system_parser(

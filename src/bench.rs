@@ -344,15 +344,15 @@ impl Args {
             }
             listed_systems.push(system);
         }
+        let has_fault_option = !self.runs.fault.is_empty();
         let mut overrides = Overrides {
             systems,
             replicas: self.runs.replicas,
             workloads: self.runs.workload,
             trials: self.runs.trials,
+            faults: self.runs.fault,
             ..self.load.overrides()
         };
-        let has_fault_option = !self.runs.fault.is_empty();
-        overrides.set_faults(self.runs.fault);
         self.cluster.set_in(&mut overrides);
         self.tuning.set_in(&mut overrides);
         self.elections.set_in(&mut overrides);

@@ -10,8 +10,7 @@ use telegraft_formats::workload::Share;
 use telegraft_generator::audit;
 use telegraft_generator::driver::telegraft::target::parse_target;
 use telegraft_loadgen::jobs;
-use telegraft_loadgen::jobs::goals::SloOutcome;
-use telegraft_loadgen::jobs::load::{self, Job, Outcome};
+use telegraft_loadgen::load::{self, Job, Outcome};
 
 use crate::args::{self, LoadArgs};
 use crate::exit::{Exit, Failure};
@@ -124,6 +123,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     let job = Job {
         workload,
         overrides,
+        options,
         targets: certs::targets(args.target, args.certs.as_deref(), Right::Chat)?,
         system: args.system,
         start_at: args.start_at,
@@ -134,14 +134,12 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         build: args::build(),
         quiet,
     };
-    let (outcome, slo_outcome) = runtime::launcher()?.block_on(async {
+    let outcome = runtime::launcher()?.block_on(async {
         let interrupt = runtime::interrupt()?;
-        load::run(job, options, interrupt)
-            .await
-            .map_err(Failure::from)
+        load::run(job, interrupt).await.map_err(Failure::from)
     })?;
     publish::finish(
-        exit_code(&outcome, slo_outcome),
+        exit_code(&outcome),
         &outcome.directory,
         &outcome.notes,
         quiet,
@@ -151,12 +149,12 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
 
 /// Returns the exit code of the worst thing that happened. An interruption may be why the audit was
 /// not possible, so it comes first.
-fn exit_code(outcome: &Outcome, slo_outcome: SloOutcome) -> Exit {
+fn exit_code(outcome: &Outcome) -> Exit {
     match &outcome.audit {
         Some(audit::Verdict::Violated(_)) => Exit::Inconsistent,
         _ if outcome.interrupted => Exit::Interrupted,
         Some(audit::Verdict::Impossible(_)) => Exit::Failed,
-        _ => slo_outcome.into(),
+        _ => outcome.slo.into(),
     }
 }
 

@@ -150,7 +150,7 @@ pub(crate) fn for_bench(arg: Arg) -> Arg {
         return arg;
     }
     arg.value_name(match definition.kind {
-        _ if setting.is_percentage() => "SHARE,…",
+        Kind::Share { .. } => "SHARE,…",
         Kind::Count(..) | Kind::Cpus => "N,…",
         Kind::Rate => "RATE,…",
         Kind::Size(_) | Kind::Bandwidth => "BYTES,…",

@@ -13,7 +13,7 @@ use std::process::ExitCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use telegraft_analysis::stats::{Estimate, ratio, student, typical, welch};
-use telegraft_loadgen::results::{LatencyUs, add, latency_histogram};
+use telegraft_formats::results::{LatencyUs, add, latency_histogram};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]

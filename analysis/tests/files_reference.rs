@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::Value;
 use telegraft_formats::results::stress::{Situation, StressVerdict};
 use telegraft_formats::results::{
-    ClusterLine, ElectionRow, Environment, EventRow, FailureRow, FaultRow, GeneratorRow,
+    ClusterRow, ElectionRow, Environment, EventRow, FailureRow, FaultRow, GeneratorRow,
     IntervalRow, LaterEnvironment, PositionRow, ProbeRow, Row, RunLine, RunRow, StageRow,
 };
 use telegraft_formats::workload::trace::Recording;
@@ -121,7 +121,7 @@ fn the_page_has_the_columns_of_the_csv_files() {
     let search = "analysis/tests/data/search";
     check_columns::<RunLine>(&[peers, search]);
     check_columns::<IntervalRow>(&[peers]);
-    check_columns::<ClusterLine>(&[peers]);
+    check_columns::<ClusterRow>(&[peers]);
     check_columns::<StageRow>(&[peers]);
     check_columns::<EventRow>(&[peers]);
     let elections = documented_columns("elections.csv");

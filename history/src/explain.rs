@@ -15,7 +15,6 @@ use crate::violations::Finding;
 const MAX_FAULTS: usize = 3;
 
 /// Begins the line of an explanation that names the usual cause.
-#[doc(hidden)]
 pub const USUAL_CAUSE: &str = "The usual cause:";
 
 /// The number of values shown from the beginning and from the end of a page.

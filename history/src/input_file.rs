@@ -21,9 +21,6 @@ const COMPRESSED: [(&[u8], &str); 5] = [
     (b"PK\x03\x04", "unzip"),
 ];
 
-/// Byte-order marks of UTF-8 and of both byte orders of UTF-16.
-const MARKS: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
-
 /// A history's lines in UTF-8, separated by line feeds.
 pub(crate) trait Source: Read + Seek + Send {}
 
@@ -63,18 +60,16 @@ pub(crate) fn open(
         let text = "it has NUL bytes: if it is UTF-16, save it as UTF-8";
         return Err(unreadable(io::Error::new(io::ErrorKind::InvalidData, text)));
     }
-    let is_marked = MARKS.iter().any(|mark| bytes.starts_with(mark));
-    if metadata.is_file() && !is_marked && !has_returns_only(&bytes) {
+    let mut decoded_head = Vec::new();
+    let read = decoder(&bytes[..]).read_to_end(&mut decoded_head);
+    read.map_err(unreadable)?;
+    if metadata.is_file() && decoded_head == bytes && !has_returns_only(&bytes) {
         file.seek(SeekFrom::Start(0)).map_err(unreadable)?;
         return Ok(Box::new(file));
     }
     // A pipe can be read only once, and the offsets of a decoded file differ from those on disk. So both stay in memory.
-    let decoder = DecodeReaderBytesBuilder::new()
-        .utf8_passthru(true)
-        .strip_bom(true)
-        .build(Cursor::new(bytes).chain(file));
+    let mut decoded = decoder(Cursor::new(bytes).chain(file)).take(MAX_WHOLE_BYTES + 1);
     let mut bytes = Vec::new();
-    let mut decoded = decoder.take(MAX_WHOLE_BYTES + 1);
     decoded.read_to_end(&mut bytes).map_err(unreadable)?;
     if bytes.len() as u64 > MAX_WHOLE_BYTES {
         let input_kind = "a pipe, or for a file that is not plain UTF-8";
@@ -86,6 +81,15 @@ pub(crate) fn open(
         returns.for_each(|byte| *byte = b'\n');
     }
     Ok(Box::new(Cursor::new(bytes)))
+}
+
+/// Converts text to UTF-8 from the encoding of its byte-order mark. Without such a mark, the bytes
+/// stay as they are, and the parser of lines validates them.
+fn decoder(input: impl Read) -> impl Read {
+    DecodeReaderBytesBuilder::new()
+        .utf8_passthru(true)
+        .strip_bom(true)
+        .build(input)
 }
 
 /// Whether carriage returns alone end the lines, as old Macintosh editors write them.

@@ -2,20 +2,19 @@
 //!
 //! The check reads the recorded history alone. It shares no code with the cluster.
 //!
-//! # Entry points
+//! # Stable API
 //!
-//! | item | use | example |
-//! |---|---|---|
-//! | [`Writer`], [`check_file`] | record a history in a file, and check it | `check_history` |
-//! | [`History`], [`check`] | record a history in memory, and check it | `use_history` |
-//! | [`Verdict`] | the result of a check, which prints as text and serializes to JSON | `use_history` |
-//! | [`Violation`], [`timeline_svg`] | draw the operations of a violation over time | `use_history` |
-//! | [`parse_line`], [`export`] | parse single lines, and convert a history for other checkers | `use_history` |
+//! The stable API is what `history/examples/use_history.rs` uses. Any release may change the other
+//! public items, such as [`Writer`] and [`check_file`] for histories in files.
 //!
-//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
-//! Other hidden items may change.
+//! | item | use |
+//! |---|---|
+//! | [`History`], [`check`] | record a history in memory, and check it |
+//! | [`Verdict`] | the result of a check, which prints as text and serializes to JSON |
+//! | [`Violation`], [`timeline_svg`] | draw the operations of a violation over time |
+//! | [`parse_line`], [`export::elle`] | parse single lines, and convert a history for the checker Elle |
 //!
-//! The examples are in `history/examples/`. This is the shortest check:
+//! This is the shortest check:
 //!
 //! ```
 //! use telegraft_history::{Completion, History, Op, check};
@@ -227,7 +226,6 @@ mod writer;
 
 pub use check::{check, check_bytes, check_file};
 pub use error::{Conflict, HistoryError, JsonError, LineError};
-#[doc(hidden)]
 pub use explain::USUAL_CAUSE;
 pub use fault::{ENDS, Fault, RESTARTS};
 pub use in_memory::History;

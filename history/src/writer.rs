@@ -90,7 +90,6 @@ impl<W: Write> Writer<W> {
 
     /// Like [`complete`](Self::complete), with the replica that was asked last (0 if unknown), and the reason
     /// of a failure. Explanations show both.
-    #[doc(hidden)]
     pub fn complete_at(
         &mut self,
         time_ns: u64,

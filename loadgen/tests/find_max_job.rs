@@ -185,7 +185,7 @@ fn job(dir: &TempDir, workload: &str, url: &str, duration: Duration) -> Job {
 /// Asserts that `find-max.csv` has one row for each probe.
 fn assert_recorded(outcome: &SearchResult) {
     let results = ResultDir::open(&outcome.directory).unwrap();
-    let read = results.read_probes().unwrap();
+    let read = results.read_rows::<ProbeRow>().unwrap();
     assert_eq!(read.problems, []);
     let rows: Vec<ProbeRow> = read.rows.into_iter().map(|(_, row)| row).collect();
     let probes = (1..).zip(&outcome.probes);

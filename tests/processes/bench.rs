@@ -85,7 +85,11 @@ async fn a_suite_is_run_audited_and_recorded() {
     }
     assert_sound(results.row("telegraft-3-mixed-t1", "all"));
     assert!(results.dir.read_suite().is_ok() && results.dir.read_environment().is_ok());
-    let stalls = results.dir.read_sync_stalls().expect("it can be read");
+    let stalls = results
+        .dir
+        .read_environment()
+        .expect("it can be read")
+        .fdatasync_stalls;
     assert!(stalls.is_some_and(|stalls| stalls.seconds() > 0.0));
     assert!(
         !results.dir.path().join("data").exists(),

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use rustix::process::Signal;
-use telegraft_formats::results::{MeasuredColumn, ResultDir, RunLine};
+use telegraft_formats::results::{Measurement, ResultDir, RunLine};
 use tempfile::TempDir;
 
 use crate::harness::{slot, until};
@@ -62,7 +62,7 @@ async fn an_open_loop_takes_the_connections_that_it_needs_unless_their_number_is
     let line = last_line(&needed);
     // 500 operations a second for 200 ms each are 100 at a time.
     assert!(
-        line.measures.get(MeasuredColumn::ConnectionsUsed) > Some(90.0),
+        line.measures.value(Measurement::ConnectionsUsed) > Some(90.0),
         "{line:?}"
     );
     assert_eq!((line.connections, line.audit.as_str()), (0, "ok"));
@@ -83,7 +83,7 @@ async fn an_open_loop_takes_the_connections_that_it_needs_unless_their_number_is
     assert_eq!(
         (
             line.connections,
-            line.measures.get(MeasuredColumn::ConnectionsUsed)
+            line.measures.value(Measurement::ConnectionsUsed)
         ),
         (40, Some(40.0))
     );
@@ -155,7 +155,7 @@ async fn a_pause_during_the_load_is_named() {
     let ended = bench.ended().await.exits_with(0);
     let warning = "In the only run, this command was suspended for up to";
     assert!(unwrapped(&ended).contains(warning), "{ended:?}");
-    assert!(last_line(&out).measures.get(MeasuredColumn::PausedMs) > Some(1_500.0));
+    assert!(last_line(&out).measures.value(Measurement::PausedMs) > Some(1_500.0));
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use telegraft_cluster::testbed::conditions::{Conditions, Network};
-use telegraft_formats::results::{AuditResult, ClusterLine, LatencyUs, ReplicaRole};
+use telegraft_formats::results::{AuditResult, ClusterRow, LatencyUs, ReplicaRole};
 use tempfile::TempDir;
 
 use crate::chat::Chat;
@@ -192,8 +192,8 @@ async fn the_audit_passes_when_a_fifth_of_the_messages_is_lost() {
 
     let mut requests = 0.0;
     let mut responses = 0.0;
-    let read = results.dir.for_each(|_, line: ClusterLine| {
-        let sent = line.raft_messages_per_s().unwrap_or(0.0);
+    let read = results.dir.for_each(|_, line: ClusterRow| {
+        let sent = line.raft_messages_per_s.unwrap_or(0.0);
         if line.role == ReplicaRole::Leader {
             requests += sent;
         } else {

@@ -3,7 +3,9 @@
 
 use std::path::Path;
 
-use telegraft_formats::results::{EventKind, OrOther, ReplicaRole};
+use telegraft_formats::results::{
+    ClusterRow, EventKind, EventRow, IntervalRow, OrOther, ReplicaRole, StageRow,
+};
 use tempfile::TempDir;
 
 use crate::harness::slot;
@@ -59,7 +61,10 @@ async fn bench(dir: &Path, suite: &str) -> (Ended, Results) {
 
 /// The number of successful sends in each second.
 fn by_second(results: &Results) -> Vec<u64> {
-    let intervals = results.dir.read_intervals().expect("intervals.csv exists");
+    let intervals = results
+        .dir
+        .read_rows::<IntervalRow>()
+        .expect("intervals.csv exists");
     let mut sends: Vec<(u32, u64)> = intervals
         .rows
         .iter()
@@ -76,7 +81,7 @@ fn by_second(results: &Results) -> Vec<u64> {
 
 /// The longest time without a successful send, in tenths of a second.
 fn longest_gap(results: &Results) -> u64 {
-    let read = results.dir.read_intervals();
+    let read = results.dir.read_rows::<IntervalRow>();
     let mut sends = read.expect("intervals.csv exists").rows;
     sends.retain(|(_, row)| row.op.as_str() == "send");
     sends.sort_by_key(|(_, row)| row.second);
@@ -101,7 +106,10 @@ fn outage(results: &Results) -> u64 {
 
 /// The rows of `events.csv`: second, event, replica and detail.
 fn events(results: &Results) -> Vec<(f64, OrOther<EventKind>, u64, String)> {
-    let read = results.dir.read_events().expect("events.csv exists");
+    let read = results
+        .dir
+        .read_rows::<EventRow>()
+        .expect("events.csv exists");
     assert_eq!(read.problems, []);
     let rows = read.rows.into_iter().map(|(_, row)| {
         assert_eq!(row.run_id, ID);
@@ -114,7 +122,10 @@ fn events(results: &Results) -> Vec<(f64, OrOther<EventKind>, u64, String)> {
 
 /// How often each replica passed a stage.
 fn passed(results: &Results, stage: &str) -> Vec<(u64, u64)> {
-    let read = results.dir.read_stages().expect("stages.csv exists");
+    let read = results
+        .dir
+        .read_rows::<StageRow>()
+        .expect("stages.csv exists");
     assert_eq!(read.problems, []);
     let rows = read.rows.iter().map(|(_, row)| row);
     let of_stage = rows.filter(|row| row.stage == stage);
@@ -157,7 +168,11 @@ async fn killing_the_leader_loses_no_acknowledged_message() {
             .contains("How does a fault affect writes?")
     );
     // The leader before the fault and the one after it.
-    let cluster = results.dir.read_cluster().expect("cluster.csv exists").rows;
+    let cluster = results
+        .dir
+        .read_rows::<ClusterRow>()
+        .expect("cluster.csv exists")
+        .rows;
     let leader = |second: u32| {
         let mut rows = cluster.iter().map(|(_, row)| row);
         rows.find(|row| row.second == second && row.role == ReplicaRole::Leader)
@@ -278,7 +293,11 @@ async fn a_paused_leader_is_replaced_and_catches_up() {
         changes.any(|(at, _, new, _)| *at > paused && *new != who),
         "{events:?}"
     );
-    let cluster = results.dir.read_cluster().expect("cluster.csv exists").rows;
+    let cluster = results
+        .dir
+        .read_rows::<ClusterRow>()
+        .expect("cluster.csv exists")
+        .rows;
     let terms: Vec<u64> = cluster.iter().filter_map(|(_, row)| row.term).collect();
     assert!(
         terms.iter().max() > terms.first(),

@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use serde_json::Value;
+use telegraft_formats::results::EventRow;
 use tempfile::TempDir;
 
 use crate::harness::slot;
@@ -60,7 +61,11 @@ async fn check(action: &str, end: &str, target: &str) {
     );
     run_in(dir, &bench).await.exits_with(0);
     let results = Results::open(dir.join("results"));
-    let events = results.dir.read_events().expect("events.csv exists").rows;
+    let events = results
+        .dir
+        .read_rows::<EventRow>()
+        .expect("events.csv exists")
+        .rows;
     let [from_ms, to_ms] = [action, end].map(|name| {
         let found = events.iter().find(|(_, row)| row.event.as_str() == name);
         found.expect("the fault began and ended").1.at_s * 1e3

@@ -234,7 +234,11 @@ async fn check(case: Case) {
     }
     run_in(dir, &bench).await.exits_with(0);
     let results = project.results();
-    let events = results.dir.read_events().expect("events.csv exists").rows;
+    let events = results
+        .dir
+        .read_rows::<EventRow>()
+        .expect("events.csv exists")
+        .rows;
     let mut cuts: Vec<EventRow> = events.into_iter().map(|(_, row)| row).collect();
     cuts.retain(|row| {
         let is_cut = row.event.is_fault() && row.event.as_str() != "ready";

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use rustix::process::Signal;
-use telegraft_formats::results::ReplicaRole;
+use telegraft_formats::results::{ClusterRow, EventRow, ReplicaRole, StageRow};
 use tempfile::TempDir;
 
 use crate::harness::{BINARY, until};
@@ -125,7 +125,10 @@ async fn a_running_cluster_is_loaded_audited_and_recorded() {
 /// Checks that every second has a row for each replica with exactly one leader, and that the commit
 /// index grows.
 fn cluster_rows(results: &Results) {
-    let read = results.dir.read_cluster().expect("cluster.csv exists");
+    let read = results
+        .dir
+        .read_rows::<ClusterRow>()
+        .expect("cluster.csv exists");
     assert_eq!(read.problems, []);
     let mut leaders: BTreeMap<u32, usize> = BTreeMap::new();
     let mut commits: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
@@ -144,10 +147,16 @@ fn cluster_rows(results: &Results) {
         assert!(commits.is_sorted(), "{commits:?}");
         assert!(commits.first() < commits.last(), "{commits:?}");
     }
-    let stages = results.dir.read_stages().expect("stages.csv exists");
+    let stages = results
+        .dir
+        .read_rows::<StageRow>()
+        .expect("stages.csv exists");
     assert_eq!(stages.problems, []);
     assert_eq!(stages.rows.len(), 3 * 5, "{:?}", stages.rows);
-    let events = results.dir.read_events().expect("events.csv exists");
+    let events = results
+        .dir
+        .read_rows::<EventRow>()
+        .expect("events.csv exists");
     assert_eq!((events.rows, events.problems), (vec![], vec![]));
 }
 

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use telegraft_formats::results::EventRow;
+
 use crate::harness::{Cluster, slot};
 use crate::runs::{Ended, Results, Running, due, file, known, path_in, suite_of_sends, telegraft};
 
@@ -106,7 +108,7 @@ async fn reqwest_follows_a_new_leader_and_passes_the_audit() {
     assert!(row.audit.as_str() == "ok" && row.retries > 0, "{row:?}");
     let replicas = column(&results, &row.run_id, "replica");
     assert_eq!(replicas.len() as u64, due(row));
-    let events = results.dir.read_events().unwrap().rows;
+    let events = results.dir.read_rows::<EventRow>().unwrap().rows;
     let (_, killed) = events
         .iter()
         .find(|(_, it)| it.event.as_str() == "kill")

@@ -6,7 +6,7 @@ use std::io::Write as _;
 use std::path::Path;
 
 use rustix::process::Signal;
-use telegraft_formats::results::RunRow;
+use telegraft_formats::results::{ClusterRow, RunRow, StageRow};
 use tempfile::TempDir;
 
 use crate::harness::{slot, until};
@@ -88,13 +88,21 @@ async fn resume_and_check(dir: &Path, before: &Results) {
             assert_ne!(row.verdict.as_str(), "invalid:interrupted", "{row:?}");
         }
         after.check_sums(id);
-        let seconds = after.dir.read_cluster().expect("cluster.csv exists").rows;
+        let seconds = after
+            .dir
+            .read_rows::<ClusterRow>()
+            .expect("cluster.csv exists")
+            .rows;
         assert_eq!(
             seconds.iter().filter(|(_, row)| row.run_id == id).count(),
             1,
             "{id}"
         );
-        let stages = after.dir.read_stages().expect("stages.csv exists").rows;
+        let stages = after
+            .dir
+            .read_rows::<StageRow>()
+            .expect("stages.csv exists")
+            .rows;
         assert_eq!(
             stages.iter().filter(|(_, row)| row.run_id == id).count(),
             5,

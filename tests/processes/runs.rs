@@ -8,7 +8,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use rustix::process::Signal;
-use telegraft_formats::results::{LatencyUs, ResultDir, RunRow};
+use telegraft_formats::results::{IntervalRow, LatencyUs, ResultDir, RunRow};
 
 use crate::harness::{BINARY, TIMEOUT, wait_at_most};
 use crate::launched::kill;
@@ -248,7 +248,10 @@ impl Results {
             .dir
             .read_interval_hlog(run)
             .expect("the run has latencies by second");
-        let intervals = self.dir.read_intervals().expect("intervals.csv exists");
+        let intervals = self
+            .dir
+            .read_rows::<IntervalRow>()
+            .expect("intervals.csv exists");
         assert_eq!(latencies.problems.len() + intervals.problems.len(), 0);
         let ops: Vec<&RunRow> = self
             .rows

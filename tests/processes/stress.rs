@@ -7,6 +7,7 @@ use std::process::Command;
 
 use rustix::process::Signal;
 use telegraft_cluster::local::can_mount;
+use telegraft_formats::results::EventRow;
 use telegraft_formats::results::stress::{FaultKind, Judgement, Situation, StressVerdict};
 use telegraft_history::{CheckOptions, check_file};
 use telegraft_test_support::has_program;
@@ -92,7 +93,11 @@ async fn a_run_with_faults_is_consistent_and_its_changed_history_is_not() {
     let stored: StressVerdict =
         serde_json::from_str(&results.text(&format!("verdict/{RUN}.json"))).expect("a verdict");
     assert_eq!(stored.check, verdict.check);
-    let events = results.dir.read_events().expect("events.csv is there").rows;
+    let events = results
+        .dir
+        .read_rows::<EventRow>()
+        .expect("events.csv is there")
+        .rows;
     let events: BTreeSet<String> = events
         .into_iter()
         .map(|(_, row)| row.event.to_string())

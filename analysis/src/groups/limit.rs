@@ -244,7 +244,7 @@ fn waits_for_peers(run: &Run) -> bool {
 #[cfg(test)]
 mod tests {
     use telegraft_formats::results::{
-        ArrivalModel, ClusterLine, ClusterRow, GeneratorRow, LatencyUs, RunRow, StageRow,
+        ArrivalModel, ClusterRow, GeneratorRow, LatencyUs, RunRow, StageRow,
     };
 
     use super::*;
@@ -277,7 +277,7 @@ mod tests {
                 replica,
                 ..ClusterRow::default()
             };
-            rows.add(replica, &ClusterLine::new(row, None), run.config());
+            rows.add(replica, &row, run.config());
             run.stages.push(StageRow {
                 schema_version: 1,
                 run_id: String::new(),

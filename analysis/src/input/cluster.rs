@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_formats::results::{ClusterLine, ReplicaRole, RunRow};
+use telegraft_formats::results::{ClusterRow, ReplicaRole, RunRow};
 
 use super::counter::{Counter, Interval};
 
@@ -84,11 +84,11 @@ struct ActorSample {
 }
 
 impl ActorSample {
-    fn from_row(row: &ClusterLine) -> ActorSample {
+    fn from_row(row: &ClusterRow) -> ActorSample {
         ActorSample {
             depth: row.mailbox_depth_p99.map(|depth| depth as f64),
             batch: row.batch_mean,
-            wake_ups_per_s: row.wake_ups_per_s(),
+            wake_ups_per_s: row.wake_ups_per_s,
             refusals: row.refusals_per_s,
             heartbeat_ms: row.heartbeat_p99_us.map(|us| us as f64 / 1e3),
         }
@@ -243,7 +243,7 @@ pub(crate) struct Duplicate {
 }
 
 impl RunRows {
-    pub(crate) fn add(&mut self, line: u64, row: &ClusterLine, run: &RunRow) {
+    pub(crate) fn add(&mut self, line: u64, row: &ClusterRow, run: &RunRow) {
         let remaining_s = run.duration_s - f64::from(row.second);
         let length_s = remaining_s.clamp(0.0, 1.0);
         let is_last = remaining_s <= 1.0 + COVERAGE_TOLERANCE_S;
@@ -253,15 +253,15 @@ impl RunRows {
             interval: Interval {
                 second: row.second,
                 length_s,
-                elapsed_s: row.elapsed_s().unwrap_or(length_s),
+                elapsed_s: row.elapsed_s.unwrap_or(length_s),
             },
             // The versions without `elapsed_s` read the last row's lag as the load stopped.
-            is_under_load: !is_last || row.elapsed_s().is_some(),
+            is_under_load: !is_last || row.elapsed_s.is_some(),
             log_bytes: row.log_bytes_per_s,
             fdatasyncs: row.fdatasyncs_per_s,
             cpu_cores: row.cpu_cores,
             anon_bytes: row.anon_bytes,
-            raft_messages: row.raft_messages_per_s(),
+            raft_messages: row.raft_messages_per_s,
             actor: ActorSample::from_row(row),
             last_index: row.last_index,
             state: ReplicaSecond {
@@ -370,7 +370,6 @@ impl ReplicaTotals {
 
 #[cfg(test)]
 mod tests {
-    use telegraft_formats::results::ClusterRow;
 
     use super::*;
 
@@ -406,7 +405,7 @@ mod tests {
             ..RunRow::default()
         };
         let follower = row(0, 2, "follower", 4, [100, 100]);
-        rows.add(2, &ClusterLine::new(follower, None), &run);
+        rows.add(2, &follower, &run);
         assert_eq!(rows.finish(&run).cluster.lag_samples, []);
     }
 
@@ -439,7 +438,7 @@ mod tests {
                 log_bytes_per_s,
                 ..row
             };
-            rows.add(line, &ClusterLine::new(row, None), &run);
+            rows.add(line, &row, &run);
         }
         let finished = rows.finish(&run);
         assert!(rows.is_empty());

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use telegraft_formats::results::{
-    Environment, FailureRow, LogStorage, Percentile, ProbeRow, Problem, ResultsError, SyncStalls,
-    Testbed,
+    Environment, FailureRow, LogStorage, Percentile, ProbeRow, Problem, ResultsError, Testbed,
 };
 use telegraft_formats::suite::{JobOptions, built_in_suites, percentiles_of};
 use telegraft_formats::workload::{Workload, counted};
@@ -76,8 +75,6 @@ pub(crate) struct Source {
     pub(crate) systems: Vec<String>,
     /// The machine and the build.
     pub(crate) environment: Option<Environment>,
-    /// The stalls of the idle disk, if they were measured.
-    pub(crate) sync_stalls: Option<SyncStalls>,
     /// The hosts, if the job had any.
     pub(crate) testbed: Option<Testbed>,
     /// The hosts with which the suite was resumed.

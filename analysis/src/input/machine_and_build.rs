@@ -70,6 +70,8 @@ mod tests {
             kernel: "Linux 6.12.1".to_owned(),
             file_system: "ext4".to_owned(),
             fdatasync_overwrite: None,
+            fdatasync_stalls: None,
+            architecture: None,
             fdatasync: SyncTimes {
                 samples: 200,
                 p50_us: 131.4,

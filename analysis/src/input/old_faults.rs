@@ -14,7 +14,7 @@
 //! | | or the end of the run lifted a pause or a partition after which no send had succeeded; |
 //! | | or it lifted the only fault of the leader, whose outage had lasted until then |
 
-use telegraft_formats::results::{EventKind, EventRow, FaultRow, LAST_WRITE, Measurement};
+use telegraft_formats::results::{EventKind, EventRow, FaultRow, Measurement};
 use telegraft_formats::workload::{Fault, FaultAction, FaultTarget};
 
 use super::faults::{FaultPlan, RunFault};
@@ -123,14 +123,14 @@ fn lost_leader(run: &Run, fault: &EventRow) -> bool {
 
 fn is_unended(run: &Run, outage_ms: f64) -> bool {
     run.events.iter().any(|event| {
-        event.event.as_str() == LAST_WRITE
+        event.event == EventKind::LastWrite
             || begins_final_outage(run, event, outage_ms)
             || is_lifted_during_outage(run, event, outage_ms)
     })
 }
 
 /// Whether `event` begins a fault whose outage lasts to the end of the measured time. Early
-/// versions wrote no [`LAST_WRITE`] event.
+/// versions wrote no [`EventKind::LastWrite`] event.
 fn begins_final_outage(run: &Run, event: &EventRow, outage_ms: f64) -> bool {
     // Only the beginning of a fault names the role of its replica.
     let begins_fault = event.event.is_fault() && !event.detail.is_empty();

@@ -94,10 +94,6 @@ impl Directory {
         self.source.options = options.unwrap_or_default();
         self.source.environment =
             self.read_small_file(dir, "environment.json", ResultDir::read_environment);
-        if self.source.environment.is_some() {
-            let stalls = self.read_small_file(dir, "environment.json", ResultDir::read_sync_stalls);
-            self.source.sync_stalls = stalls.flatten();
-        }
         self.source.testbed = self
             .read_small_file(dir, "hosts.json", ResultDir::read_testbed)
             .flatten();

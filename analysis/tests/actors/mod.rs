@@ -5,8 +5,7 @@ use std::path::Path;
 
 use telegraft_analysis::report;
 use telegraft_formats::results::{
-    ClusterLine, ClusterRow, EventRow, RefusalRow, ResultDir, RunLine, RunRow, SCHEMA_VERSION,
-    StageRow,
+    ClusterRow, EventRow, RefusalRow, ResultDir, RunLine, RunRow, SCHEMA_VERSION, StageRow,
 };
 use telegraft_formats::settings::{Added, Setting};
 use telegraft_test_support::set_cells;
@@ -68,7 +67,7 @@ fn results_of(overloads: &[Overload]) -> tempfile::TempDir {
             extra_settings.set(setting, text.to_owned());
         }
         let line = |row: &RunRow| RunLine::new(row.clone(), extra_settings.clone());
-        dir.append_lines(&run.iter().map(line).collect::<Vec<_>>())
+        dir.append_run(&run.iter().map(line).collect::<Vec<_>>())
             .unwrap();
         write_scrapes(&dir, &run[0], overload);
     }
@@ -113,9 +112,11 @@ fn write_scrapes(dir: &ResultDir, run: &RunRow, overload: Overload) {
         heartbeat_p99_us: Some(overload.heartbeat_us),
         ..follower.clone()
     };
-    let line = |row| ClusterLine::new(row, None).with_elapsed_s(Some(run.duration_s.min(1.0)));
-    dir.append_cluster_lines(&[leader, follower].map(line))
-        .unwrap();
+    let line = |row| ClusterRow {
+        elapsed_s: Some(run.duration_s.min(1.0)),
+        ..row
+    };
+    dir.append_cluster(&[leader, follower].map(line)).unwrap();
     for &(stage, mean_us) in overload.stages_us {
         let row = StageRow {
             schema_version: SCHEMA_VERSION,

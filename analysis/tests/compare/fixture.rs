@@ -153,6 +153,8 @@ impl Origin {
             kernel: "Linux 6.12.1".to_owned(),
             file_system: "ext4".to_owned(),
             fdatasync_overwrite: None,
+            fdatasync_stalls: None,
+            architecture: None,
             fdatasync: SyncTimes {
                 samples: 200,
                 p50_us: self.fdatasync_p50_us,
@@ -249,7 +251,7 @@ impl Fixture {
         }
         let line = |row| RunLine::new(with_ascending_percentiles(row), added_settings.clone());
         let lines: Vec<RunLine> = rows.into_iter().map(line).collect();
-        dir.append_lines(&lines).unwrap();
+        dir.append_run(&lines).unwrap();
     }
 
     fn row(&self, trial: u32, origin: &Origin) -> RunRow {

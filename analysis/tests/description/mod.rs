@@ -229,7 +229,6 @@ fn case(setting: Setting) -> Option<(Experiment, &'static str)> {
             experiment.paths.push(path);
             Some((experiment, "77"))
         }
-        _ => panic!("add a case for {setting:?}, and check that its phrase is clear"),
     }
 }
 

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use serde_json::Value;
 use telegraft_analysis::compare::{self, Comparison, Judgement, Setting};
 use telegraft_analysis::stats::NOISE;
-use telegraft_formats::results::{LAST_WRITE, RunRow};
+use telegraft_formats::results::RunRow;
 use tempfile::TempDir;
 
 use crate::fixtures::{Variant, steady_sweep};
@@ -55,8 +55,8 @@ fn results_with<const N: usize>(
 
 /// Writes trials in which writes never resume after the leader's crash.
 fn without_recovery() -> TempDir {
-    let last_write = format!("2.0,{LAST_WRITE},0,");
-    results(&[LEADER_CRASH[0], &last_write], [8_000; 5])
+    let last_write = "2.0,last-write,0,";
+    results(&[LEADER_CRASH[0], last_write], [8_000; 5])
 }
 
 /// Writes trials in which a paused follower is up to date `catch_up_ms` after it resumes at 3 s.

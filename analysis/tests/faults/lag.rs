@@ -6,7 +6,7 @@
 use std::fs;
 
 use serde_json::Value;
-use telegraft_formats::results::{ClusterLine, ClusterRow, ResultDir};
+use telegraft_formats::results::{ClusterRow, ResultDir};
 use tempfile::TempDir;
 
 use super::rare_writes::table_text;
@@ -278,9 +278,9 @@ fn append_scrapes(dir: &TempDir, run_id: &str, lag: u64, elapsed_s: Option<f64>)
         lag_entries: Some(lag),
         ..ClusterRow::default()
     });
-    let lines = rows.map(|row| ClusterLine::new(row, None).with_elapsed_s(elapsed_s));
+    let lines = rows.map(|row| ClusterRow { elapsed_s, ..row });
     let results = ResultDir::open(dir.path()).unwrap();
-    results.append_cluster_lines(&lines).unwrap();
+    results.append_cluster(&lines).unwrap();
 }
 
 #[test]

@@ -15,7 +15,7 @@ use std::path::Path;
 use serde_json::Value;
 use telegraft_analysis::report;
 use telegraft_formats::results::{
-    ClusterRow, EventRow, FailureKind, FailureRow, LAST_WRITE, ResultDir, RunRow,
+    ClusterRow, EventRow, FailureKind, FailureRow, ResultDir, RunRow,
 };
 use tempfile::TempDir;
 
@@ -267,7 +267,7 @@ fn only_a_single_leader_fault_is_judged_by_the_election_timeout() {
 fn the_paper_does_not_say_that_writes_resume_if_they_did_not() {
     let dir = with_fault("kill", "leader", &[run(3, 1, 8_000)]);
     let events = dir.path().join("events.csv");
-    let last_write = format!("1,{FIRST_RUN},2.0,{LAST_WRITE},0,\n");
+    let last_write = format!("1,{FIRST_RUN},2.0,last-write,0,\n");
     fs::write(&events, fs::read_to_string(&events).unwrap() + &last_write).unwrap();
     let text = paper(dir.path())("conclusions");
     assert!(

@@ -175,7 +175,7 @@ fn malformed_lines_are_skipped_one_by_one() {
         |file, lines| {
             let problem = |line: usize, reason: &str| format!("{file}:{}: {reason}", lines + line);
             vec![
-                problem(1, "it has 2 fields, but the header has "),
+                problem(1, "this line is not UTF-8"),
                 problem(2, "it has a NUL byte or another control character"),
                 problem(3, "it is longer than 1024 KiB"),
                 problem(4, "a quote is not closed"),

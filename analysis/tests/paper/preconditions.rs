@@ -85,7 +85,9 @@ fn a_cpu_limit_is_advised_only_where_bench_accepts_it() {
             format!("workloads = ['write-heavy']\ncpus = 0.1\n{setting}"),
         )
         .unwrap();
-        let mut suite = suite::load(file.to_str().unwrap(), &Overrides::default()).unwrap();
+        let mut suite = suite::open(file.to_str().unwrap(), &Overrides::default())
+            .unwrap()
+            .suite;
         assert_eq!(is_advised, suite.fit_cpus(false, false).is_ok(), "{column}");
     }
 }

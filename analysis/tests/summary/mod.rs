@@ -269,12 +269,12 @@ fn chosen_percentiles_reach_every_format() {
 
 #[test]
 fn the_percentiles_of_a_suite_apply_unless_others_are_chosen() {
-    use telegraft_formats::suite::{Overrides, load, resolved_text};
+    use telegraft_formats::suite::{Overrides, open, stored_text};
     let copy = copy("well");
     let file = copy.path().join("suite.toml");
     fs::write(&file, "workloads = ['chat']\npercentiles = [95, 99.99]\n").unwrap();
-    let suite = load(file.to_str().unwrap(), &Overrides::default()).unwrap();
-    fs::write(&file, resolved_text(&suite, "nonce")).unwrap();
+    let opened = open(file.to_str().unwrap(), &Overrides::default()).unwrap();
+    fs::write(&file, stored_text(&opened.suite, &opened.options, "nonce")).unwrap();
     assert_order(&printed(&draft(copy.path())), &["ceiling p95 ms p99.99 ms"]);
     let other = report::draft_with(&[copy.path().to_owned()], &[Percentile::per_mille(750)]);
     assert_order(&printed(&other.unwrap()), &["ceiling p75 ms audit"]);

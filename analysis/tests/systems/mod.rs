@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use telegraft_analysis::compare::{self, Setting};
 use telegraft_analysis::report::{self, Draft, Question};
 use telegraft_analysis::stats::NOISE;
-use telegraft_formats::results::{DelayBy, LAST_WRITE, RunRow};
+use telegraft_formats::results::{DelayBy, RunRow};
 use telegraft_formats::systems::Promise;
 use tempfile::TempDir;
 
@@ -237,8 +237,8 @@ fn a_single_configuration_is_not_called_interleaved() {
 fn an_outage_that_never_ended_is_a_lower_bound_everywhere() {
     let (_dir, paths) = write_systems(&SYSTEMS);
     let events = paths[0].join("events.csv");
-    let last_write = format!("1,etcd-3-failover-t2,1.0,{LAST_WRITE},0,\n");
-    fs::write(&events, fs::read_to_string(&events).unwrap() + &last_write).unwrap();
+    let last_write = "1,etcd-3-failover-t2,1.0,last-write,0,\n";
+    fs::write(&events, fs::read_to_string(&events).unwrap() + last_write).unwrap();
     let draft = write_and_check_report(&paths);
     assert_has(
         answer(&draft, Question::Failover),

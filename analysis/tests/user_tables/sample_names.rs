@@ -16,7 +16,7 @@ use crate::query::table;
 fn values(setting: Setting) -> Vec<Value> {
     let kind = setting.definition().kind;
     let texts = match kind {
-        _ if setting.is_percentage() => ["0.5%", "10%"],
+        Kind::Share { .. } => ["0.5%", "10%"],
         Kind::Count(..) => ["1", "3"],
         Kind::Size(_) | Kind::Bandwidth => ["128", "4KiB"],
         Kind::Rate => ["500", "2000"],
@@ -60,8 +60,9 @@ fn write_samples(dir: &Path, swept: &[Setting]) -> Query {
             }
         }
     }
-    let runs = suite::load("write-heavy", &overrides)
+    let runs = suite::open("write-heavy", &overrides)
         .unwrap()
+        .suite
         .resolve()
         .unwrap();
     let mut paths = Vec::new();

@@ -1,10 +1,7 @@
 //! The part of Telegraft's load generator that makes requests and times them. The file formats are
 //! in `telegraft-formats`.
 //!
-//! The entry points for other programs are in `telegraft-loadgen`.
-//!
-//! Every item in the API docs keeps its path and its signature, and so does every type that such an
-//! item exposes. Other hidden items may change.
+//! This crate is internal: any release may change its items. `telegraft-loadgen` has the stable API.
 //!
 //! Each module uses only those above it in this table. `ARCHITECTURE.md` follows a run through
 //! them.
@@ -18,7 +15,6 @@
 //! | [`driver`] | how each system starts, sends and reads |
 //! | [`engine`] | the clients, their threads, and the measurements |
 //! | [`audit`] | whether every replica has every acknowledged message, once |
-//! | `released` | items that are kept for compatibility with earlier versions |
 
 #![warn(
     clippy::print_stderr,
@@ -31,7 +27,6 @@ pub mod driver;
 pub mod engine;
 pub mod exposition;
 pub mod plan;
-mod released;
 pub mod stop;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -21,7 +21,6 @@ const LISTEN_POLL: Duration = Duration::from_millis(50);
 
 /// Why a fault cannot be injected or healed.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum FaultError {
     /// The launcher failed.
     #[error("cannot {action} replica {id}: {source}")]

@@ -371,7 +371,6 @@ impl Injection<'_> {
                 self.injector
                     .record_at(began, EventKind::Replace, new_id, role);
             }
-            other => unreachable!("every fault is handled above, but not {other}"),
         }
         Ok(id)
     }

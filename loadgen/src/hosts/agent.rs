@@ -14,7 +14,7 @@ use std::{env, thread};
 use serde_json::Value;
 use telegraft_cluster::local::{FindDialer, LocalOptions, free_addresses, with_ip};
 use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
-use telegraft_formats::results::{BuildInfo, Probed};
+use telegraft_formats::results::{BuildInfo, Environment};
 use telegraft_formats::systems::System;
 use telegraft_generator::driver::find;
 use telegraft_generator::stop::Stop;
@@ -255,8 +255,12 @@ impl Agent {
                 "{data_dir} has {free_mib} MiB free, and the runs need {needed_mib}. Free some space, or set another data_dir"
             ));
         }
-        let probed = Probed::measure(directory, &self.build, Some(Duration::ZERO));
-        let environment = probed.map_err(error_text)?.environment;
+        let probed = Environment::probe(directory, &self.build, Some(Duration::ZERO));
+        let environment = Environment {
+            // The probe is too short to show whether the disk stalls.
+            fdatasync_stalls: None,
+            ..probed.map_err(error_text)?
+        };
         let address = if is_generator {
             None
         } else {

@@ -48,7 +48,6 @@ pub(crate) type HostIndex = usize;
 
 /// Why the hosts cannot do their work.
 #[derive(Clone, Debug, thiserror::Error, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum HostError {
     /// The agent is gone, or cannot be reached any more.
     #[error("host {host} is lost: {why}")]

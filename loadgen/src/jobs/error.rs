@@ -63,7 +63,6 @@ pub enum JobError {
     #[error(transparent)]
     NotInstalled(#[from] NotInstalled),
     /// The hosts are not ready, or one of them has failed.
-    #[doc(hidden)]
     #[error(transparent)]
     Hosts(#[from] HostError),
     /// One run failed. Others may still succeed.
@@ -78,13 +77,11 @@ pub enum JobError {
 
 impl JobError {
     /// Whether the user ended the job before it had a result directory.
-    #[doc(hidden)]
     pub fn is_interruption(&self) -> bool {
         matches!(self, JobError::Run { reason, .. } if matches!(**reason, RunError::Interrupted))
     }
 
     /// Whether the job ended because the cluster broke a consistency guarantee.
-    #[doc(hidden)]
     pub fn is_violation(&self) -> bool {
         let JobError::Run { reason, .. } = self else {
             return false;
@@ -164,7 +161,6 @@ pub enum ResumeError {
         copy: PathBuf,
     },
     /// A recording is not the one that the suite was begun with.
-    #[doc(hidden)]
     #[error(
         "{} has changed since the suite began, so the runs would not be comparable. Restore the original, or start a new suite",
         .0.display()

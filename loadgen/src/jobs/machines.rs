@@ -10,9 +10,7 @@ use telegraft_cluster::local::LocalError;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::say;
 use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
-use telegraft_formats::results::{
-    BuildInfo, Environment, Probed, ResultDir, ResultsError, Testbed,
-};
+use telegraft_formats::results::{BuildInfo, Environment, ResultDir, ResultsError, Testbed};
 use telegraft_formats::suite::{HostList, JobOptions, Suite, stored_text};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::counted;
@@ -107,13 +105,10 @@ impl JobContext {
         &mut self,
         build: &BuildInfo,
         job_length: Duration,
-    ) -> Result<Probed, ResultsError> {
+    ) -> Result<Environment, ResultsError> {
         let survey = self.machines.survey.as_ref();
         let probed = match survey.and_then(|survey| survey.generator.clone()) {
-            Some(environment) => Probed {
-                environment,
-                fdatasync_stalls: None,
-            },
+            Some(environment) => environment,
             None => environment(&self.data_dir, build, Some(job_length)).await?,
         };
         let is_in_memory = |environment: &Environment| environment.file_system == "tmpfs";
@@ -122,7 +117,7 @@ impl JobContext {
                 .hosts
                 .iter()
                 .any(|host| is_in_memory(&host.environment)),
-            None => is_in_memory(&probed.environment),
+            None => is_in_memory(&probed),
         };
         Ok(probed)
     }
@@ -133,8 +128,8 @@ impl JobContext {
     }
 
     /// Writes `environment.json`, and `hosts.json` if there are hosts.
-    pub(crate) fn record(&self, probed: &Probed) -> Result<(), ResultsError> {
-        self.results.write_probed(probed)?;
+    pub(crate) fn record(&self, probed: &Environment) -> Result<(), ResultsError> {
+        self.results.write_environment(probed)?;
         self.machines.record(&self.results)
     }
 }

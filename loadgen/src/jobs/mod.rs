@@ -31,7 +31,7 @@ pub(crate) use progress::Progress;
 use rand::TryRng as _;
 use rand::rngs::SysRng;
 use telegraft_cluster::say;
-use telegraft_formats::results::{BuildInfo, Probed, ResultDir, ResultsError};
+use telegraft_formats::results::{BuildInfo, Environment, ResultDir, ResultsError};
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
 use telegraft_formats::workload::bounds::{MAX_DURATION, SPEED};
@@ -68,7 +68,7 @@ pub(crate) fn new_nonce() -> Result<String, JobError> {
     Ok(format!("{nonce:08x}"))
 }
 
-/// Describes this machine, and measures the disk under `directory`, as [`Probed::measure`] does.
+/// Describes this machine, and measures the disk under `directory`, as [`Environment::probe`] does.
 ///
 /// # Errors
 /// When the disk cannot be written to.
@@ -76,10 +76,10 @@ pub(crate) async fn environment(
     directory: &Path,
     build: &BuildInfo,
     job_length: Option<Duration>,
-) -> Result<Probed, ResultsError> {
+) -> Result<Environment, ResultsError> {
     let directory = directory.to_owned();
     let build = build.clone();
-    crate::threads::blocking(move || Probed::measure(&directory, &build, job_length)).await
+    crate::threads::blocking(move || Environment::probe(&directory, &build, job_length)).await
 }
 
 /// The warm-up and the measured duration of a run.
@@ -159,7 +159,7 @@ fn warn_if_cut_off(workload: &Workload, recording_length: Option<Duration>, leng
 pub fn explain(suite: &Suite, overrides: &Overrides) -> Result<String, JobError> {
     let workload = &suite.workloads[0];
     let (replay, description) = Scenario::read_and_describe(workload)?.unzip();
-    let scenario = Scenario::with_replay(workload.clone(), suite.seed, replay)?;
+    let scenario = Scenario::new(workload.clone(), suite.seed, replay)?;
     let description = description.unwrap_or_default();
     let lengths = lengths(&scenario, overrides, suite)
         .inspect_err(|_| print_recording_description(&description))?;

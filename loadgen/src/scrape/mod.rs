@@ -26,7 +26,7 @@ use std::time::Duration;
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::client::distance::limit_at;
 use telegraft_cluster::http::MAX_MEMBERS;
-use telegraft_formats::results::{ClusterLine, EventRow, RefusalRow, StageRow};
+use telegraft_formats::results::{ClusterRow, EventRow, RefusalRow, StageRow};
 use telegraft_formats::workload::Targets;
 use telegraft_formats::workload::bounds::MAX_DURATION;
 use telegraft_generator::driver::telegraft::routes::{Routes, RoutesError};
@@ -68,7 +68,7 @@ pub struct Scraper {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Scraped {
     /// One row for each replica and second.
-    pub cluster: Vec<ClusterLine>,
+    pub cluster: Vec<ClusterRow>,
     /// The times of the replicas' stages between the first and the last scrape.
     pub stages: Vec<StageRow>,
     /// The refused requests of each replica, by their reason.
@@ -107,7 +107,6 @@ impl Scraper {
 
     /// Sets the term of the leader before the load. The load may make the first scrapes fail, and
     /// the first leader that is seen then counts as elected only if its term is higher.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_term_before_load(self, term_before_load: Option<u64>) -> Scraper {
         Scraper {

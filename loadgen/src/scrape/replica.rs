@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::http::NodeStatus;
-use telegraft_formats::results::{ClusterLine, ClusterRow, ReplicaRole, SCHEMA_VERSION};
+use telegraft_formats::results::{ClusterRow, ReplicaRole, SCHEMA_VERSION};
 use tokio::time::{Instant, sleep};
 
 use super::metrics::Metrics;
@@ -114,7 +114,7 @@ impl Scrape {
     }
 
     /// Returns the row of the time from the scrape `earlier` to this one, without a lag.
-    pub(super) fn row(&self, run_id: &str, second: u32, earlier: Option<&Scrape>) -> ClusterLine {
+    pub(super) fn row(&self, run_id: &str, second: u32, earlier: Option<&Scrape>) -> ClusterRow {
         let mut row = ClusterRow {
             replica: self.state.status.id,
             role: self.state.role.into(),
@@ -124,13 +124,13 @@ impl Scrape {
         };
         self.state.write_indexes(&mut row);
         let Some(earlier) = earlier else {
-            return ClusterLine::new(row, None);
+            return row;
         };
         let now = &self.metrics;
         let before = &earlier.metrics;
         let seconds = self.at.duration_since(earlier.at).as_secs_f64();
         if seconds <= 0.0 || now.are_of_new_process(before) {
-            return ClusterLine::new(row, None);
+            return row;
         }
         let rate = |now: Option<f64>, before: Option<f64>| Some((now? - before?) / seconds);
         row.cpu_cores = rate(now.cpu_s, before.cpu_s).map(|cores| rounded(cores, 1e6));
@@ -164,9 +164,10 @@ impl Scrape {
             .and_then(|delay| delay.quantile(0.99))
             .map(microseconds);
         let messages = rate(now.raft_messages, before.raft_messages);
-        ClusterLine::new(row, messages.map(|rate| rounded(rate, 1e3)))
-            .with_elapsed_s(Some(rounded(seconds, 1e6)))
-            .with_wake_ups_per_s(wake_ups.map(|rate| rounded(rate, 1e3)))
+        row.raft_messages_per_s = messages.map(|rate| rounded(rate, 1e3));
+        row.elapsed_s = Some(rounded(seconds, 1e6));
+        row.wake_ups_per_s = wake_ups.map(|rate| rounded(rate, 1e3));
+        row
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_formats::results::{ClusterLine, RefusalRow, SCHEMA_VERSION};
+use telegraft_formats::results::{ClusterRow, RefusalRow, SCHEMA_VERSION};
 use tokio::time::Instant;
 
 use super::leaders::Changes;
@@ -20,7 +20,7 @@ struct NumberedRound {
 pub(super) struct ScrapedRows {
     run_id: String,
     /// Each row with the position of its replica.
-    rows: Vec<(usize, ClusterLine)>,
+    rows: Vec<(usize, ClusterRow)>,
     last_round: Option<NumberedRound>,
     /// The replicas' ids. Until a replica answers, its id is assumed to be its position, from 1.
     ids: Vec<u64>,
@@ -78,7 +78,7 @@ impl ScrapedRows {
                 };
                 let mut row = match scrape {
                     Some(scrape) => scrape.row(&self.run_id, second, earlier),
-                    None => ClusterLine::new(unreachable_row(&self.run_id, second), None),
+                    None => unreachable_row(&self.run_id, second),
                 };
                 if let Some(Some(state)) = under_load.get(index) {
                     state.write_indexes(&mut row);

@@ -118,7 +118,7 @@ async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> RunOutcome
     let measured = done.unwrap().audited.measured;
 
     let rows = results.read_runs().unwrap();
-    let intervals = results.read_intervals().unwrap();
+    let intervals = results.read_rows::<IntervalRow>().unwrap();
     assert!(rows.problems.is_empty() && intervals.problems.is_empty());
     let mut rows = rows.rows.into_iter().map(|(_, row)| row);
     RunOutcome {

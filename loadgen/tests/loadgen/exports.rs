@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use telegraft_formats::suite;
-use telegraft_formats::suite::Overrides;
-use telegraft_formats::workload::Kind;
+use telegraft_formats::suite::{JobOptions, Overrides};
 use telegraft_formats::workload::trace::{Columns, DateOrder, Trace};
+use telegraft_formats::workload::{Kind, Workload};
 use telegraft_generator::plan::Scenario;
 use telegraft_loadgen::jobs;
 use telegraft_test_support::has_program;
@@ -34,11 +34,16 @@ fn write_export(text: &str, columns: &str, busiest_s: Option<u64>) -> (TempDir, 
     (dir, overrides)
 }
 
+fn read_trace(workload: &Workload) -> Result<Arc<Trace>, String> {
+    let read = Scenario::read_and_describe(workload).map_err(|error| error.to_string())?;
+    let (replay, _description) = read.unwrap();
+    Ok(replay.trace)
+}
+
 fn read_with(text: &str, columns: &str, busiest_s: Option<u64>) -> Result<Arc<Trace>, String> {
     let (_dir, overrides) = write_export(text, columns, busiest_s);
     let workload = suite::load_workload("", &overrides).unwrap();
-    let trace = Scenario::read_trace(&workload).map_err(|error| error.to_string())?;
-    Ok(trace.unwrap())
+    read_trace(&workload)
 }
 
 fn read(text: &str) -> Result<Arc<Trace>, String> {
@@ -369,11 +374,13 @@ fn the_order_of_dates_replaces_a_workloads_order_and_keeps_its_columns() {
             columns,
             ..Overrides::default()
         };
-        suite::load(path.to_str().unwrap(), &overrides).unwrap()
+        suite::open(path.to_str().unwrap(), &overrides)
+            .unwrap()
+            .suite
     };
     let days = |columns| {
-        let trace = Scenario::read_trace(&load(columns).workloads[0]);
-        Duration::from_nanos(trace.unwrap().unwrap().steps[1].due_ns).as_secs() / 86_400
+        let trace = read_trace(&load(columns).workloads[0]);
+        Duration::from_nanos(trace.unwrap().steps[1].due_ns).as_secs() / 86_400
     };
     assert_eq!(days(None), 1);
     assert_eq!(days(Some("time=at,room=".parse().unwrap())), 1);
@@ -381,7 +388,11 @@ fn the_order_of_dates_replaces_a_workloads_order_and_keeps_its_columns() {
     assert_eq!(days(day_first.clone()), 28);
 
     let suite = load(day_first);
-    fs::write(&path, suite::resolved_text(&suite, "0badcafe")).unwrap();
+    fs::write(
+        &path,
+        suite::stored_text(&suite, &JobOptions::default(), "0badcafe"),
+    )
+    .unwrap();
     assert_eq!(load(None), suite);
 }
 
@@ -575,12 +586,20 @@ fn a_workload_chooses_columns_a_window_and_a_default_size() {
     let text = "message_bytes = 500\n[arrival]\nmodel = \"trace\"\nfile = \"export.csv\"\n\
                 columns = { time = \"Sent On\", text = \"\" }\nbusiest = \"5m\"\n";
     fs::write(&path, text).unwrap();
-    let load = || suite::load(path.to_str().unwrap(), &Overrides::default()).unwrap();
+    let load = || {
+        suite::open(path.to_str().unwrap(), &Overrides::default())
+            .unwrap()
+            .suite
+    };
     let suite = load();
-    let trace = Scenario::read_trace(&suite.workloads[0]).unwrap().unwrap();
+    let trace = read_trace(&suite.workloads[0]).unwrap();
     assert_eq!(sends(&trace), ["0 ada kitchen 500", "299000 bob lobby 500"]);
 
-    fs::write(&path, suite::resolved_text(&suite, "0badcafe")).unwrap();
+    fs::write(
+        &path,
+        suite::stored_text(&suite, &JobOptions::default(), "0badcafe"),
+    )
+    .unwrap();
     assert_eq!(load(), suite);
 }
 
@@ -624,7 +643,7 @@ fn the_busiest_window_is_chosen_before_its_rows_are_spread() {
     let workload = suite::load_workload("", &overrides).unwrap();
     let (replay, text) = Scenario::read_and_describe(&workload).unwrap().unwrap();
     assert!(text.contains("that share one are spread over it"), "{text}");
-    let scenario = Scenario::with_replay(workload, 1, Some(replay)).unwrap();
+    let scenario = Scenario::new(workload, 1, Some(replay)).unwrap();
     let users = &scenario.trace().unwrap().users;
     assert_eq!((&*users[0], &*users[3_999]), ("1-0", "2-1999"));
     let length = Duration::from_millis(500);
@@ -637,7 +656,7 @@ fn scenario_of(text: &str) -> Scenario {
     let (_dir, overrides) = write_export(text, "", None);
     let workload = suite::load_workload("", &overrides).unwrap();
     let (replay, _) = Scenario::read_and_describe(&workload).unwrap().unwrap();
-    Scenario::with_replay(workload, 1, Some(replay)).unwrap()
+    Scenario::new(workload, 1, Some(replay)).unwrap()
 }
 
 #[test]
@@ -685,7 +704,7 @@ fn with_set_up(rows: &str, set_up: &str) -> Result<Scenario, String> {
     fs::write(dir.path().join("export.csv.setup.json"), set_up).unwrap();
     let workload = suite::load_workload("", &overrides).unwrap();
     let read = Scenario::read_and_describe(&workload).map_err(|error| error.to_string())?;
-    Ok(Scenario::with_replay(workload, 1, read.map(|(replay, _)| replay)).unwrap())
+    Ok(Scenario::new(workload, 1, read.map(|(replay, _)| replay)).unwrap())
 }
 
 const SET_UP: &str = r#"{"prefill": 7, "prefill_bytes": 50, "users": ["ada", "bob"],
@@ -727,10 +746,15 @@ fn recorded_names_stay_text_distinct_and_readable() {
     let longest = "=".repeat(1_024);
     let names = ["=1+1", "'=1+1", "@ada", "3-4", "-5", &longest];
     let rows = names.map(|name| format!("0,{name},{name},40\n"));
-    let trace = read(&format!("offset,user,room,size\n{}", rows.concat())).unwrap();
-    assert_eq!(trace.users, names);
-    let workload = suite::load_workload("chat", &Overrides::default()).unwrap();
-    let written = Scenario::new(workload, 1, Some(trace)).unwrap().names();
+    let (_dir, overrides) = write_export(
+        &format!("offset,user,room,size\n{}", rows.concat()),
+        "",
+        None,
+    );
+    let workload = suite::load_workload("", &overrides).unwrap();
+    let (replay, _description) = Scenario::read_and_describe(&workload).unwrap().unwrap();
+    assert_eq!(replay.trace.users, names);
+    let written = Scenario::new(workload, 1, Some(replay)).unwrap().names();
     for (number, name) in (0..).zip(["'=1+1 (2)", "'=1+1", "'@ada", "'3-4", "-5"]) {
         assert_eq!([written.user(number), written.room(number)], [name; 2]);
     }

@@ -180,8 +180,7 @@ impl RunningScraper {
     }
 
     async fn rows(self) -> Vec<ClusterRow> {
-        let lines = self.finish().await.cluster;
-        lines.iter().map(|line| ClusterRow::clone(line)).collect()
+        self.finish().await.cluster
     }
 }
 
@@ -262,6 +261,7 @@ async fn each_replica_has_a_row_for_each_second() {
         commit_p99_us: Some(1900),
         apply_p50_us: Some(556),
         apply_p99_us: Some(1900),
+        elapsed_s: Some(1.0),
         ..ClusterRow::default()
     };
     assert_eq!(rows.len(), 4);
@@ -294,7 +294,7 @@ async fn each_replica_has_a_row_for_each_second() {
     let dir = ResultDir::create_at(&root.path().join("results")).unwrap();
     dir.append_cluster(&rows[..2]).unwrap();
     dir.append_cluster(&rows[2..]).unwrap();
-    let read = dir.read_cluster().unwrap();
+    let read = dir.read_rows::<ClusterRow>().unwrap();
     assert_eq!(read.problems, []);
     let read: Vec<ClusterRow> = read.rows.into_iter().map(|(_, row)| row).collect();
     assert_eq!(read, rows);
@@ -622,7 +622,7 @@ async fn the_last_part_of_a_second_has_counters_and_no_lag() {
             .map(|line| {
                 (
                     line.second,
-                    line.elapsed_s(),
+                    line.elapsed_s,
                     line.fdatasyncs_per_s,
                     line.lag_entries,
                 )

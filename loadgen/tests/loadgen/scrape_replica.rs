@@ -12,7 +12,7 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::{self, Advertise, Mailbox, Settings};
 use telegraft_cluster::raft::Configuration;
 use telegraft_cluster::testbed::sim::SimDisk;
-use telegraft_formats::results::ClusterLine;
+use telegraft_formats::results::ClusterRow;
 use telegraft_generator::engine::recorder::Window;
 use telegraft_loadgen::scrape::Scraper;
 use tokio::net::TcpListener;
@@ -34,21 +34,18 @@ async fn every_field_of_a_leader_that_writes_is_filled() {
         seed: 7,
         observer: None,
     };
+    let members = Configuration {
+        voters: BTreeMap::from([(4, "127.0.0.1:1".to_owned())]),
+        learners: BTreeMap::new(),
+    };
     let settings = Settings {
-        id: 4,
-        cluster_id: "test".to_owned(),
-        members: Configuration {
-            voters: BTreeMap::from([(4, "127.0.0.1:1".to_owned())]),
-            learners: BTreeMap::new(),
-        },
-        data_dir: PathBuf::from("/data"),
         bootstrap: true,
         url: Advertise::Url(url.clone()),
         mailbox: Mailbox::Lanes,
         durability: Durability::Fsync,
         segment_bytes: 1 << 20,
         background_allocation: false,
-        limits: node::Limits::default(),
+        ..Settings::new(4, "test", members, PathBuf::from("/data"))
     };
     let peers = TcpAccept::bind("127.0.0.1:0".parse().unwrap())
         .await
@@ -95,7 +92,7 @@ async fn every_field_of_a_leader_that_writes_is_filled() {
     let scraped = timeout(TIMEOUT, scraping).await.unwrap().unwrap();
     let rows = scraped.cluster;
 
-    let has_all_percentiles = |row: &&ClusterLine| {
+    let has_all_percentiles = |row: &&ClusterRow| {
         let percentiles = [
             row.queue_p50_us,
             row.queue_p99_us,

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use encoding_rs_io::DecodeReaderBytesBuilder;
+use telegraft_formats::encoding::decode;
 use telegraft_formats::results::{Problem, ResultsError};
 
 use crate::{AnalysisError, io_failure};
@@ -18,10 +18,9 @@ const MAX_BYTES: u64 = 64 << 20;
 pub(super) fn read(path: &Path) -> Result<String, AnalysisError> {
     let failed = io_failure("read", path);
     let file = File::open(path).map_err(&failed)?;
-    let decoder = DecodeReaderBytesBuilder::new().strip_bom(true).build(file);
     let mut bytes = Vec::new();
-    let mut decoded = decoder.take(MAX_BYTES + 1);
-    decoded.read_to_end(&mut bytes).map_err(&failed)?;
+    let mut limited = file.take(MAX_BYTES + 1);
+    limited.read_to_end(&mut bytes).map_err(&failed)?;
     if bytes.len() as u64 > MAX_BYTES {
         let reason = format!(
             "it has more than {} MiB: it is not a summary",
@@ -29,7 +28,9 @@ pub(super) fn read(path: &Path) -> Result<String, AnalysisError> {
         );
         return Err(unreadable(path, None, &reason));
     }
-    let text = without_colours(&String::from_utf8_lossy(&bytes)).replace("\r\n", "\n");
+    let text =
+        decode(&bytes).map_err(|error| unreadable(path, Some(error.line), &error.to_string()))?;
+    let text = without_colours(&text).replace("\r\n", "\n");
     // Text that is copied from a web page has no-break spaces.
     let text = text.replace('\u{a0}', " ");
     // Carriage returns are line ends only in a file without line feeds, because progress bars print

@@ -9,7 +9,7 @@ use std::thread;
 use std::time::Duration;
 
 use telegraft_formats::results::{
-    ClusterLine, Hlog, HlogInterval, IntervalRow, Latencies, Problem, ResultDir, Row, RunRow,
+    ClusterRow, Hlog, HlogInterval, IntervalRow, Latencies, Problem, ResultDir, Row, RunRow,
     SERVICE_SUFFIX,
 };
 
@@ -54,12 +54,12 @@ pub(super) fn read(
             reader.finish(problems)
         });
         let cluster = scope.spawn(|| {
-            let mut reader = SecondsReader::new(directory, drawn, ClusterLine::FILE);
-            if !exists(dir.path(), ClusterLine::FILE) {
+            let mut reader = SecondsReader::new(directory, drawn, ClusterRow::FILE);
+            if !exists(dir.path(), ClusterRow::FILE) {
                 return reader.finish(Vec::new());
             }
             let problems =
-                stream::<ClusterLine>(dir, |line, row| reader.add_cluster_row(line, &row));
+                stream::<ClusterRow>(dir, |line, row| reader.add_cluster_row(line, &row));
             reader.finish(problems)
         });
         let decode = || {
@@ -261,7 +261,7 @@ impl<'a> SecondsReader<'a> {
         }
     }
 
-    fn add_cluster_row(&mut self, line: u64, row: &ClusterLine) {
+    fn add_cluster_row(&mut self, line: u64, row: &ClusterRow) {
         if let Some(index) = self.enter_run(line, &row.run_id) {
             self.rows
                 .add(line, row, self.directory.runs[index].config());

@@ -125,7 +125,9 @@ fn stalling_disk(context: &Context<'_>) -> Option<String> {
     let uses_local_fsync =
         |run: &&Run| is_local(run) && run.config().durability == LogStorage::Fsync;
     let runs = context.data.runs.iter().filter(uses_local_fsync);
-    let mut probes = runs.filter_map(|run| context.data.sources[run.source].sync_stalls);
+    let mut probes = runs
+        .filter_map(|run| context.data.sources[run.source].environment.as_ref())
+        .filter_map(|environment| environment.fdatasync_stalls);
     // A single stall may be an accident.
     let stalls = probes.find(|stalls| stalls.count() > 1)?;
     Some(format!(

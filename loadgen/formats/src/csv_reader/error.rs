@@ -2,11 +2,10 @@
 
 use std::fmt;
 
+use crate::encoding::NOT_UTF8;
+
 /// The most characters of a value that an error quotes.
 const MAX_SHOWN: usize = 60;
-
-/// The end of each error about a value that a spreadsheet has probably changed.
-pub(crate) const USE_ORIGINAL: &str = "use the original file";
 
 /// An error in a line.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -27,6 +26,9 @@ pub(crate) enum Cause {
     /// The file has NUL bytes instead of column names.
     #[error("it has NUL bytes: if it is UTF-16, save it with a byte-order mark, or as UTF-8")]
     NulBytes,
+    /// The line has a byte that is not UTF-8.
+    #[error("{NOT_UTF8}")]
+    NotUtf8,
     /// The header line lacks this column.
     #[error("there is no column {0}")]
     NoColumn(&'static str),
@@ -99,9 +101,12 @@ pub(crate) enum Cause {
     Rounded(String),
     /// The value is too large for the other values of its row.
     #[error(
-        "the number contradicts its row. A spreadsheet with a decimal comma saves 52.875 as 52875: {USE_ORIGINAL}"
+        "the number contradicts its row. A spreadsheet with a decimal comma saves 52.875 as 52875: use the original file"
     )]
     Contradiction,
+    /// The value is as long as a cell of a spreadsheet can be, and has no valid end.
+    #[error("the text is cut off, as spreadsheets do with long cells: use the original file")]
+    CutOff,
     /// The value is neither `true` nor `false`.
     #[error("{0:?} is neither true nor false")]
     NotBool(String),

@@ -3,9 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
+use super::Failure;
 use super::error::Cause;
 use super::number::{self, DecimalMark};
 use super::records::Records;
+use crate::encoding::NotUtf8;
 
 /// The separators between fields.
 const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
@@ -49,17 +51,27 @@ impl Header {
     /// Finds the line with the highest `score` in `sample`, the start of a file.
     ///
     /// # Errors
-    /// The file has no text.
-    pub(crate) fn find(sample: &[u8], score: &Scorer<'_>) -> Result<Header, Cause> {
+    /// The file has no text, or its header may not be UTF-8.
+    pub(crate) fn find(sample: &[u8], score: &Scorer<'_>) -> Result<Header, Failure> {
         let candidates = SEPARATORS
             .into_iter()
             .flat_map(|separator| candidates(sample, separator));
         // Of equal candidates, `min_by_key` returns the first: commas and earlier lines win.
         let best = candidates.min_by_key(|candidate| Reverse(score(&candidate.names)));
-        let mut best = best.ok_or(Cause::Empty)?;
+        let mut best = best.ok_or(Failure::Line(1, Cause::Empty.into()))?;
         let known_names = score(&best.names).known_names;
         if known_names == 0 && sample.contains(&0) {
-            return Err(Cause::NulBytes);
+            return Err(Failure::Line(1, Cause::NulBytes.into()));
+        }
+        // The sample may end within a character.
+        if let Err(error) = str::from_utf8(sample)
+            && error.error_len().is_some()
+        {
+            // Such a line has no names, so a row or a title with one known name may have won.
+            let NotUtf8 { line } = NotUtf8::locate(sample, error);
+            if line <= best.line || known_names <= 1 {
+                return Err(Failure::Line(line, Cause::NotUtf8.into()));
+            }
         }
         best.decimal = decimal_mark(sample, &best);
         Ok(best)

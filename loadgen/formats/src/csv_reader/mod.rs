@@ -2,9 +2,8 @@
 //! a spreadsheet.
 //!
 //! A row is read field by field, or as a struct whose fields are in the order of the columns. The
-//! reader detects the encoding (UTF-8, Windows-1252, or that of a byte-order mark), the line with
-//! the column names, the separator (comma, semicolon or tab) and the decimal mark. It never
-//! guesses: an ambiguous value is an error with its line and column.
+//! reader detects the line with the column names, the separator (comma, semicolon or tab) and the
+//! decimal mark. It never guesses: an ambiguous value is an error with its line and column.
 //!
 //! | file | subject |
 //! |---|---|
@@ -22,12 +21,9 @@ pub(crate) mod number;
 mod quotes;
 mod records;
 
-use std::borrow::Cow;
 use std::io::{self, Read};
 
-use encoding_rs::WINDOWS_1252;
-use encoding_rs_io::DecodeReaderBytesBuilder;
-pub(crate) use error::{Cause, CsvError, USE_ORIGINAL, in_column, truncated};
+pub(crate) use error::{Cause, CsvError, in_column, truncated};
 use field::Fields;
 pub(crate) use field::is_formula_error;
 use head::{Header, Scorer};
@@ -35,27 +31,10 @@ pub(crate) use head::{HeaderScore, normal_name};
 use records::Records;
 use serde::Deserialize;
 
+use crate::encoding::decoder;
+
 /// Bytes at the start of a file that are searched for the column names and the decimal mark.
 const SAMPLE_BYTES: u64 = 64 * 1024;
-
-/// Converts a file to UTF-8 from the encoding of its byte-order mark. Without such a mark, the
-/// bytes stay as they are.
-pub(crate) fn decoded(input: impl Read) -> impl Read {
-    DecodeReaderBytesBuilder::new()
-        .utf8_passthru(true)
-        .strip_bom(true)
-        .build(input)
-}
-
-/// Decodes text as UTF-8, or else as Windows-1252, which Excel and Notepad write in Western
-/// countries. Different bytes stay different letters, so names in other old encodings remain
-/// distinct.
-pub(crate) fn utf8_or_windows_1252(bytes: &[u8]) -> Cow<'_, str> {
-    match str::from_utf8(bytes) {
-        Ok(text) => Cow::Borrowed(text),
-        Err(_) => WINDOWS_1252.decode_without_bom_handling(bytes).0,
-    }
-}
 
 /// Why a file cannot be read.
 #[derive(Debug)]
@@ -114,10 +93,10 @@ pub(crate) fn open_by<R: Read>(
     input: R,
     score: &Scorer<'_>,
 ) -> Result<CsvFile<impl Read + use<R>>, Failure> {
-    let mut input = decoded(input);
+    let mut input = decoder(input);
     let mut sample = Vec::new();
     input.by_ref().take(SAMPLE_BYTES).read_to_end(&mut sample)?;
-    let header = Header::find(&sample, score).map_err(|cause| Failure::Line(1, cause.into()))?;
+    let header = Header::find(&sample, score)?;
     let text = io::Cursor::new(sample).chain(input);
     let mut records = Records::new(text, header.separator);
     // Skip the line with the column names, and everything before it.

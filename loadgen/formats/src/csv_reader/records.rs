@@ -6,7 +6,7 @@ use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
 
 use super::error::Cause;
 use super::quotes::{check_quotes, remove_paddings};
-use super::utf8_or_windows_1252;
+use crate::encoding::line_breaks;
 
 /// The longest record in bytes. A message of 64 KiB fits, even if it consists of doubled quotation
 /// marks.
@@ -84,8 +84,8 @@ impl<R: Read> Records<R> {
         self.parser = ReaderBuilder::new().delimiter(separator).build();
     }
 
-    /// Reads the next record and returns the number of its first line; none at the end. After a bad
-    /// record, reading continues with the line after its first line.
+    /// Reads the next record and returns the number of its first line; none at the end. After a
+    /// record whose end is unknown, reading continues with the line after its first line.
     pub(super) fn next(&mut self) -> io::Result<Option<(u64, Result<(), Cause>)>> {
         while let Some(b'\n' | b'\r') = self.peek(0)? {
             self.skip_line()?;
@@ -103,16 +103,15 @@ impl<R: Read> Records<R> {
             return Ok(Some((line, Ok(()))));
         }
         let bytes = self.parse()?;
-        let checked = self.check(bytes);
-        if checked.is_ok() {
-            self.decode();
-            self.skip_record(bytes)?;
-        } else {
+        if let Err(cause) = self.check(bytes) {
             self.field_count = 0;
             self.parser.reset();
             self.skip_line()?;
+            return Ok(Some((line, Err(cause))));
         }
-        Ok(Some((line, checked)))
+        let decoded = self.decode(bytes);
+        self.skip_record(bytes)?;
+        Ok(Some((line, decoded)))
     }
 
     /// Returns the record that was read last. A bad one has no fields.
@@ -150,25 +149,23 @@ impl<R: Read> Records<R> {
         Some(end)
     }
 
-    /// Decodes the current record. Each field has its own encoding, so that a damaged message does
-    /// not change the name beside it.
-    fn decode(&mut self) {
-        let ends = &mut self.ends[..self.field_count];
-        let bytes = &self.fields[..ends.last().copied().unwrap_or(0)];
-        self.decoded.clear();
+    /// Makes text of the fields of the record at `next`, which is `bytes` long.
+    fn decode(&mut self, bytes: usize) -> Result<(), Cause> {
+        // Validate the source: without separators, the bytes of two fields could form a character.
+        if let Err(error) = str::from_utf8(&self.text[self.next..self.next + bytes]) {
+            self.field_count = 0;
+            return Err(match error.error_len() {
+                Some(_) => Cause::NotUtf8,
+                // The file ends within a character.
+                None => Cause::HalfWritten,
+            });
+        }
+        let length = self.ends[..self.field_count].last().copied().unwrap_or(0);
+        let fields = str::from_utf8(&self.fields[..length]);
+        let fields = fields.expect("the parser removes only whole characters");
+        fields.clone_into(&mut self.decoded);
         self.separator_bytes = 0;
-        if let Ok(text) = str::from_utf8(bytes)
-            && ends.iter().all(|end| text.is_char_boundary(*end))
-        {
-            self.decoded.push_str(text);
-            return;
-        }
-        let mut start = 0;
-        for end in ends {
-            self.decoded += &utf8_or_windows_1252(&bytes[start..*end]);
-            start = *end;
-            *end = self.decoded.len();
-        }
+        Ok(())
     }
 
     /// Parses the record at `next` and returns its length in bytes. Stops early if the record
@@ -286,18 +283,6 @@ fn find_in_block(block: &[u8], wanted: u8) -> u64 {
     words.iter().rfold(0, |bits, word| {
         (bits << 8) | (u64::from_le_bytes(*word).wrapping_mul(GATHER) >> 56)
     })
-}
-
-/// Returns the number of line breaks in a text.
-fn line_breaks(text: &[u8]) -> u64 {
-    let mut previous = 0;
-    let mut count = 0;
-    for byte in text {
-        let ends_line = *byte == b'\r' || (*byte == b'\n' && previous != b'\r');
-        count += u64::from(ends_line);
-        previous = *byte;
-    }
-    count
 }
 
 impl<'r> Record<'r> {

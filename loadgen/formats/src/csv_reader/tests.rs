@@ -94,16 +94,33 @@ fn the_byte_order_mark_determines_the_encoding() {
 }
 
 #[test]
-fn a_field_that_is_not_utf8_is_windows_1252() {
-    let text = b"name,count,share,note\nZo\xeb,1,1,5 \x80\nZo\xc3\xab,1,1,cut \xc3\n";
-    let expected = [
-        new_row("Zoë", 1, 1.0, "5 €"),
-        new_row("Zoë", 1, 1.0, "cut Ã"),
-    ];
-    assert!(rows(text).iter().map(|(_, row)| row).eq(&expected));
-    // The end of one field and the start of the next would be a letter in UTF-8.
-    let text = b"name,note,count,share\n\xc3,\xa9,1,1\n";
-    assert_eq!(rows(text), [(2, new_row("Ã", 1, 1.0, "©"))]);
+fn a_row_that_is_not_utf8_is_an_error_and_the_others_are_read() {
+    for (row, next_line) in [
+        (&b"Zo\xeb,1,1,\n"[..], 3),
+        (b"a,1,1,\"two\nlines \x80\"\n", 4),
+        // The end of one field and the start of the next would be a letter in UTF-8.
+        (b"a,1,\xc3,\xa9\n", 3),
+    ] {
+        let text = [b"name,count,share,note\n", row, "Zoë,1,1,\n".as_bytes()].concat();
+        let (rows, errors) = read(&text);
+        assert_eq!(rows, [(next_line, new_row("Zoë", 1, 1.0, ""))]);
+        assert_eq!(errors, [format!("2: {}", Cause::NotUtf8)]);
+    }
+}
+
+#[test]
+fn a_header_that_is_not_utf8_is_an_error() {
+    for (title, line) in [("", 1), ("Count\n", 2)] {
+        let text = [title.as_bytes(), b"name,count,share,\xb5s\nada,1,1,\n"].concat();
+        let error = format!("{line}: {}", Cause::NotUtf8);
+        assert_eq!(read(&text), (vec![], vec![error]));
+    }
+}
+
+#[test]
+fn a_file_that_ends_within_a_character_is_half_written() {
+    let (_, errors) = read(b"name,count,share,note\nada,1,1,cut \xc3");
+    assert_eq!(errors, [format!("2: {}", Cause::HalfWritten)]);
 }
 
 #[test]

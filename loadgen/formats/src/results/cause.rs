@@ -28,10 +28,8 @@ const RECONNECT_US: u64 = 1_000_000;
 const LONG_WAIT_US: u64 = 5_000;
 
 /// Describes the delay from Nagle's algorithm. Messages put the name of the user's program first.
-#[doc(hidden)]
 pub const DELAYED_ACK: &str = "delays back-to-back responses by about 40 ms, because Nagle's algorithm waits for the client's delayed ACK";
 /// How to disable Nagle's algorithm in common servers.
-#[doc(hidden)]
 pub const DELAYED_ACK_ADVICE: &str = "Set TCP_NODELAY: in Java with -Dsun.net.httpserver.nodelay=true, and in Python with \
     disable_nagle_algorithm = True in the handler's class. Or send the headers and the body in one write.";
 
@@ -111,12 +109,10 @@ pub fn overload(line: &RunLine) -> Option<Cause> {
 }
 
 /// A run that completes this share of its load despite a fault was not overloaded before it.
-#[doc(hidden)]
 pub const KEPT_UP_SHARE: f64 = 0.99;
 
 /// Whether an open loop fell behind after a fault, but not before it. The fault may have caused that
 /// backlog, so the run was not tested for overload.
-#[doc(hidden)]
 pub fn is_load_unjudged(line: &RunLine) -> bool {
     line.arrival != ArrivalModel::Closed
         && line.failover_ms.is_some()
@@ -252,7 +248,6 @@ pub fn why_invalid(line: &RunLine) -> Option<Cause> {
 
 /// Returns advice for a run whose audit a mere repetition would not make possible; none for any
 /// other run.
-#[doc(hidden)]
 pub fn audit_advice(row: &RunRow) -> Option<&'static str> {
     if row.has_lost_quorum_for_good() {
         Some("Use more --replicas, or leave more time between a `replace` and other faults.")

@@ -13,9 +13,7 @@ use super::environment::Environment;
 use super::error::{Problem, ResultsError};
 use super::hlog::{Hlog, HlogInterval, HlogRest, HlogWriter};
 use super::lock::DirectoryLock;
-use super::rows::{
-    ClusterLine, ClusterRow, EventRow, IntervalRow, ProbeRow, RunLine, RunRow, StageRow,
-};
+use super::rows::{ClusterRow, EventRow, IntervalRow, ProbeRow, RunLine, RunRow, StageRow};
 use super::table::{self, Row, Rows};
 use super::{SCHEMA_VERSION, is_mac_companion, read, utc};
 
@@ -140,8 +138,9 @@ impl ResultDir {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn append_run(&self, rows: &[RunRow]) -> Result<(), ResultsError> {
-        table::append_padded(&self.path, RunLine::columns(), rows)
+    pub fn append_run(&self, rows: &[impl Clone + Into<RunLine>]) -> Result<(), ResultsError> {
+        let lines: Vec<RunLine> = rows.iter().cloned().map(Into::into).collect();
+        table::append(&self.path, &lines)
     }
 
     /// Appends the rows of one run to `intervals.csv`.
@@ -157,13 +156,7 @@ impl ResultDir {
     /// # Errors
     /// The file cannot be written.
     pub fn append_cluster(&self, rows: &[ClusterRow]) -> Result<(), ResultsError> {
-        table::append_padded(&self.path, ClusterLine::columns(), rows)
-    }
-
-    /// Like [`append_cluster`](Self::append_cluster), with all columns.
-    #[doc(hidden)]
-    pub fn append_cluster_lines(&self, lines: &[ClusterLine]) -> Result<(), ResultsError> {
-        table::append(&self.path, lines)
+        table::append(&self.path, rows)
     }
 
     /// Appends the rows of one run to `stages.csv`.
@@ -198,7 +191,7 @@ impl ResultDir {
     pub fn begin(&self) -> Result<(), ResultsError> {
         let latency = self.path.join("latency");
         fs::create_dir_all(&latency).map_err(ResultsError::io("make", &latency))?;
-        self.append_run(&[])?;
+        table::append::<RunLine>(&self.path, &[])?;
         self.append_intervals(&[])?;
         self.append_cluster(&[])?;
         self.append_stages(&[])?;
@@ -272,46 +265,14 @@ impl ResultDir {
     /// # Errors
     /// The file cannot be read, or has a row of a later format version.
     pub fn read_runs(&self) -> Result<Rows<RunRow>, ResultsError> {
-        read::read(&self.path)
+        self.read_rows()
     }
 
-    /// Reads `intervals.csv` like [`read_runs`](ResultDir::read_runs).
+    /// Reads the CSV file of `T` like [`read_runs`](ResultDir::read_runs).
     ///
     /// # Errors
     /// See [`read_runs`](ResultDir::read_runs).
-    pub fn read_intervals(&self) -> Result<Rows<IntervalRow>, ResultsError> {
-        read::read(&self.path)
-    }
-
-    /// Reads `cluster.csv` like [`read_runs`](ResultDir::read_runs).
-    ///
-    /// # Errors
-    /// See [`read_runs`](ResultDir::read_runs).
-    pub fn read_cluster(&self) -> Result<Rows<ClusterRow>, ResultsError> {
-        read::read(&self.path)
-    }
-
-    /// Reads `stages.csv` like [`read_runs`](ResultDir::read_runs).
-    ///
-    /// # Errors
-    /// See [`read_runs`](ResultDir::read_runs). Early versions did not write this file.
-    pub fn read_stages(&self) -> Result<Rows<StageRow>, ResultsError> {
-        read::read(&self.path)
-    }
-
-    /// Reads `events.csv` like [`read_runs`](ResultDir::read_runs).
-    ///
-    /// # Errors
-    /// See [`read_runs`](ResultDir::read_runs). Early versions did not write this file.
-    pub fn read_events(&self) -> Result<Rows<EventRow>, ResultsError> {
-        read::read(&self.path)
-    }
-
-    /// Reads `find-max.csv` like [`read_runs`](ResultDir::read_runs).
-    ///
-    /// # Errors
-    /// See [`read_runs`](ResultDir::read_runs).
-    pub fn read_probes(&self) -> Result<Rows<ProbeRow>, ResultsError> {
+    pub fn read_rows<T: Row>(&self) -> Result<Rows<T>, ResultsError> {
         read::read(&self.path)
     }
 
@@ -374,24 +335,16 @@ impl ResultDir {
             _ => ResultsError::io("read", &path)(error),
         })
     }
-}
 
-#[doc(hidden)]
-impl ResultDir {
+    /// Replaces a JSON file.
+    ///
+    /// # Errors
+    /// The file cannot be written.
     pub fn write_json(&self, file: &str, value: &impl Serialize) -> Result<(), ResultsError> {
         let mut text =
             serde_json::to_string_pretty(value).expect("numbers and text are always JSON");
         text.push('\n');
         self.write(file, text.as_bytes())
-    }
-
-    /// Appends rows like [`append_run`](ResultDir::append_run), but also writes the columns that
-    /// `RunRow` has no fields for.
-    ///
-    /// # Errors
-    /// The file cannot be written.
-    pub fn append_lines(&self, lines: &[RunLine]) -> Result<(), ResultsError> {
-        table::append(&self.path, lines)
     }
 
     /// Appends the rows of one run to a file that only some directories have, such as
@@ -406,6 +359,10 @@ impl ResultDir {
         table::append(&self.path, rows)
     }
 
+    /// Reads a JSON file.
+    ///
+    /// # Errors
+    /// The file cannot be read, cannot be parsed, or has a later format version.
     pub fn read_json<T: DeserializeOwned>(&self, file: &str) -> Result<T, ResultsError> {
         let text = self.read(file)?;
         let unreadable = |error: &serde_json::Error| {

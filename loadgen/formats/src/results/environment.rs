@@ -8,7 +8,6 @@ use std::{fs, thread};
 use rustix::fs::statfs;
 use serde::{Deserialize, Serialize};
 
-use super::directory::ResultDir;
 use super::disk::{self, SyncMeasurements, SyncStalls};
 use super::error::ResultsError;
 use super::{SCHEMA_VERSION, memory, utc};
@@ -96,6 +95,12 @@ pub struct Environment {
     pub rustc: String,
     /// `release` or `debug`.
     pub profile: String,
+    /// The syncs that stalled while the disk was probed. Earlier versions did not record them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fdatasync_stalls: Option<SyncStalls>,
+    /// The architecture of this program. Earlier versions did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub architecture: Option<String>,
 }
 
 /// Returns a value of an environment as text.
@@ -126,56 +131,19 @@ pub const BUILD: [(&str, OfEnvironment); 4] = [
     ("profile", |environment| environment.profile.clone()),
 ];
 
-/// All of `environment.json`.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Probed {
-    /// The machine and the build.
-    #[serde(flatten)]
-    pub environment: Environment,
-    /// The syncs that stalled while the disk was probed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fdatasync_stalls: Option<SyncStalls>,
-}
-
-impl ResultDir {
-    /// Writes `environment.json`.
-    #[doc(hidden)]
-    pub fn write_probed(&self, probed: &Probed) -> Result<(), ResultsError> {
-        #[derive(Serialize)]
-        struct EnvironmentFile<'a> {
-            #[serde(flatten)]
-            probed: &'a Probed,
-            /// The architecture of this program. All hosts have the same one, because they run a
-            /// copy of the program.
-            architecture: &'a str,
-        }
-        let written = EnvironmentFile {
-            probed,
-            architecture: ARCH,
-        };
-        self.write_json("environment.json", &written)
-    }
-
-    /// Reads from `environment.json` how often the disk stalled before the first run; none if the
-    /// file does not record stalls.
-    ///
-    /// # Errors
-    /// See [`ResultDir::read_environment`].
-    pub fn read_sync_stalls(&self) -> Result<Option<SyncStalls>, ResultsError> {
-        let probed: Probed = self.read_json("environment.json")?;
-        Ok(probed.fdatasync_stalls)
-    }
-}
-
-impl Probed {
+impl Environment {
     /// Describes this machine and the file system of `directory`. Given a `job_length`, it flushes
     /// the file system first, and watches the disk for stalls for a fraction of that time.
-    /// Otherwise it skips both steps.
-    pub fn measure(
+    /// Otherwise it skips both steps. The syncs take up to two seconds, and nothing else should run
+    /// meanwhile.
+    ///
+    /// # Errors
+    /// `directory` cannot be written to. Any other missing fact becomes `unknown`.
+    pub fn probe(
         directory: &Path,
         build: &BuildInfo,
         job_length: Option<Duration>,
-    ) -> Result<Probed, ResultsError> {
+    ) -> Result<Environment, ResultsError> {
         let started_at = utc::rfc3339(SystemTime::now());
         if job_length.is_some() {
             disk::flush(directory);
@@ -184,7 +152,7 @@ impl Probed {
         let file_system = statfs(directory)
             .map(|stats| file_system_name(stats.f_type))
             .map_err(|error| ResultsError::io("look at", directory)(error.into()))?;
-        let environment = Environment {
+        Ok(Environment {
             schema_version: SCHEMA_VERSION,
             started_at,
             host: host(),
@@ -206,27 +174,13 @@ impl Probed {
             git_revision: build.git_revision.clone(),
             rustc: build.rustc.clone(),
             profile: build.profile.clone(),
-        };
-        Ok(Probed {
-            environment,
             fdatasync_stalls: Some(syncs.stalls),
+            architecture: Some(ARCH.to_owned()),
         })
-    }
-}
-
-impl Environment {
-    /// Describes this machine and the file system of `directory`, which must exist. The syncs take
-    /// up to two seconds, and nothing else should run meanwhile.
-    ///
-    /// # Errors
-    /// `directory` cannot be written to. Any other missing fact becomes `unknown`.
-    pub fn probe(directory: &Path, build: &BuildInfo) -> Result<Environment, ResultsError> {
-        Ok(Probed::measure(directory, build, None)?.environment)
     }
 
     /// Whether the replicas' data was on a shared file system, such as NFS, FUSE or a virtual
     /// machine's shared folder.
-    #[doc(hidden)]
     pub fn has_shared_folder(&self) -> bool {
         SHARED_FILE_SYSTEMS
             .iter()

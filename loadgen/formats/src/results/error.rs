@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 use super::SCHEMA_VERSION;
-use crate::csv_reader::{Cause, CsvError, USE_ORIGINAL};
+use crate::csv_reader::{Cause, CsvError};
 
 /// Why a result file could not be written, or not be read at all.
 #[derive(Debug, thiserror::Error)]
@@ -46,7 +46,7 @@ pub(super) fn newer_version_message(found: &str) -> String {
 }
 
 impl ResultsError {
-    #[doc(hidden)]
+    /// Returns a function that adds the action and the path to an I/O error.
     pub fn io<'a>(
         action: &'static str,
         path: &'a Path,
@@ -85,6 +85,9 @@ pub enum Reason {
     /// lost.
     #[error("{}", Cause::HalfWritten)]
     HalfWrittenLine,
+    /// A spreadsheet has probably changed a value. The text says which.
+    #[error("{0}")]
+    SpreadsheetDamage(String),
     /// Another reason, as a text for the user.
     #[error("{0}")]
     Other(String),
@@ -104,10 +107,10 @@ impl From<&str> for Reason {
 
 impl From<CsvError> for Reason {
     fn from(error: CsvError) -> Self {
-        if error.cause == Cause::HalfWritten {
-            Reason::HalfWrittenLine
-        } else {
-            Reason::Other(error.to_string())
+        match error.cause {
+            Cause::HalfWritten => Reason::HalfWrittenLine,
+            Cause::Contradiction | Cause::CutOff => Reason::SpreadsheetDamage(error.to_string()),
+            _ => Reason::Other(error.to_string()),
         }
     }
 }
@@ -119,7 +122,6 @@ impl Problem {
     }
 }
 
-#[doc(hidden)]
 impl Problem {
     /// Returns a problem of a whole file.
     pub fn of_file(file: impl fmt::Display, reason: impl Into<Reason>) -> Problem {
@@ -132,8 +134,7 @@ impl Problem {
 
     /// Whether a spreadsheet has probably changed the file.
     pub fn is_spreadsheet_damage(&self) -> bool {
-        // `Reason` and `Problem` are released and exhaustive, so only the text can carry this fact.
-        matches!(&self.reason, Reason::Other(text) if text.ends_with(USE_ORIGINAL))
+        matches!(self.reason, Reason::SpreadsheetDamage(_))
     }
 }
 

@@ -18,7 +18,6 @@ const GENERATOR: &str = "the generator";
 
 /// The machines of a job, and the network between them.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Testbed {
     /// [`SCHEMA_VERSION`](super::SCHEMA_VERSION).
     pub schema_version: u32,
@@ -31,7 +30,6 @@ pub struct Testbed {
     pub hosts: Vec<TestbedHost>,
     /// The hosts that shared the load with the first generator.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[doc(hidden)]
     pub further_generators: Vec<TestbedGenerator>,
     /// In `hosts-<n>.json`: the runs that were missing when the suite was resumed on these hosts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -40,7 +38,6 @@ pub struct Testbed {
 
 /// A machine for replicas.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct TestbedHost {
     /// The host's name in `--hosts`.
     pub name: String,
@@ -54,7 +51,6 @@ pub struct TestbedHost {
 }
 
 /// The host of an additional load generator.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TestbedGenerator {
     /// The host's name in `--hosts`.
@@ -66,7 +62,7 @@ pub struct TestbedGenerator {
 }
 
 impl TestbedHost {
-    #[doc(hidden)]
+    /// Describes a host of replicas.
     pub fn new(
         name: String,
         address: IpAddr,
@@ -100,8 +96,8 @@ impl Testbed {
     }
 }
 
-#[doc(hidden)]
 impl Testbed {
+    /// Describes the hosts of a job that has one load generator.
     pub fn new(
         generator: Option<String>,
         round_trips_us: BTreeMap<String, f64>,
@@ -209,7 +205,6 @@ impl Testbed {
 
 impl ResultDir {
     /// Writes `hosts.json`, or the next `hosts-<n>.json` if the testbed names its runs.
-    #[doc(hidden)]
     pub fn write_testbed(&self, testbed: &Testbed) -> Result<(), ResultsError> {
         if testbed.runs.is_empty() {
             self.write_json(FILE, testbed)

@@ -190,7 +190,6 @@ pub enum ReplicaMailbox {
 /// The column `delay_by`: what delayed the messages between replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
-#[non_exhaustive]
 pub enum DelayBy {
     /// The replicas themselves.
     Replicas,
@@ -338,6 +337,9 @@ pub enum EventKind {
     /// the election was up to a second earlier, and a shorter leadership may have no row. The
     /// leader in the first scrape has none either.
     Leader,
+    /// No later write of the run succeeded, although clients tried. `failover_ms` is then a lower
+    /// bound.
+    LastWrite,
 }
 
 impl OrOther<EventKind> {
@@ -346,7 +348,7 @@ impl OrOther<EventKind> {
     pub fn is_fault(&self) -> bool {
         *self != EventKind::Leader
             && *self != EventKind::Checkpoint
-            && self.as_str() != super::LAST_WRITE
+            && *self != EventKind::LastWrite
     }
 }
 
@@ -423,26 +425,21 @@ impl AuditResult {
     pub const IMPOSSIBLE: &str = "not possible: ";
 
     /// How that reason begins if a replica was unreachable, but a majority responded.
-    #[doc(hidden)]
     pub const UNREACHABLE_MINORITY: &str = "a replica did not report its status";
 
     /// How that reason begins if no majority responded.
-    #[doc(hidden)]
     pub const UNREACHABLE_MAJORITY: &str = "no majority of the replicas reported its status";
 
     /// That reason if all replicas responded, but their log kept growing.
-    #[doc(hidden)]
     pub const STILL_WRITING: &str =
         "the replicas keep applying new entries after the load has ended";
 
     /// That reason if too many replicas were killed to be replaced.
-    #[doc(hidden)]
     pub const NO_QUORUM: &str = "the replacements left no quorum";
 }
 
 impl SteadyResult {
     /// The column `steady` if a replica's disk was full during the run.
-    #[doc(hidden)]
     pub const FULL_DISK: &str = "not judged: the disk was full";
 }
 

@@ -115,7 +115,6 @@ impl Latencies {
     }
 
     /// Like [`Latencies::at`], also for finer percentiles.
-    #[doc(hidden)]
     pub fn percentile(&self, percentile: super::Percentile, missed: u64) -> LatencyUs {
         LatencyUs::in_buckets(self.buckets(), self.count, self.max_us, percentile, missed)
     }

@@ -48,7 +48,6 @@ impl ResultDir {
     }
 
     /// Reads all `<stem>-<n>.json` in order.
-    #[doc(hidden)]
     pub fn read_later<T: DeserializeOwned>(&self, stem: &str) -> Result<Vec<T>, ResultsError> {
         numbered_file_names(stem)
             .take_while(|file| self.path().join(file).exists())

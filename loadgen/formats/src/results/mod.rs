@@ -39,7 +39,6 @@ mod read;
 mod resume;
 mod rows;
 mod sanity;
-#[doc(hidden)]
 pub mod searches;
 pub mod slo;
 pub mod stress;
@@ -51,9 +50,7 @@ mod wording;
 pub use companion::is_mac_companion;
 pub use directory::ResultDir;
 pub use disk::{PROBE_FILE, SyncStalls};
-pub use environment::{
-    BUILD, BuildInfo, Environment, HOST, MACHINE, OfEnvironment, Probed, SyncTimes,
-};
+pub use environment::{BUILD, BuildInfo, Environment, HOST, MACHINE, OfEnvironment, SyncTimes};
 pub use error::{Problem, Reason, ResultsError};
 pub use hlog::{
     Hlog, HlogInterval, HlogRest, HlogWriter, MAX_LATENCY_US, SERVICE_SUFFIX, add,
@@ -67,22 +64,17 @@ pub use keywords::{
 pub use latencies::{Buckets, Latencies};
 pub use later::LaterEnvironment;
 pub use percentile::{NoPercentile, Percentile};
-#[doc(hidden)]
 pub use read::for_each_row;
 pub use resume::Recorded;
 pub use rows::{
-    ClusterLine, ClusterRow, ELECTION, ElectionRow, EventRow, FIRST_WRITE, GeneratorRow,
-    IntervalRow, LAST_WRITE, LatencyUs, Measurement, Measures, ProbeRow, RefusalRow, RunLine,
-    RunRow, SAME_BUILD, Shard, StageRow, Tenths,
+    ClusterRow, ELECTION, ElectionRow, EventRow, FIRST_WRITE, GeneratorRow, IntervalRow, LatencyUs,
+    Measurement, Measures, ProbeRow, RefusalRow, RunLine, RunRow, SAME_BUILD, Shard, StageRow,
+    Tenths,
 };
-#[doc(hidden)]
 pub use rows::{FailureKind, FailureRow, FaultRow, PositionRow, Steadiness};
 pub use sanity::SanityCheck;
 pub use table::{BadValue, Row, Rows};
 pub use wording::{NOTHING, SettingValue};
-
-#[expect(deprecated, reason = "older programs use these names")]
-pub use crate::released::{Ceiling, Measure, MeasuredColumn};
 
 /// The format version of every file. Files of later versions are refused.
 pub const SCHEMA_VERSION: u32 = 1;

@@ -25,7 +25,6 @@ impl Percentile {
 
     /// The fewest samples among which one is above the percentile: 100 for the p99. The maximum
     /// needs one.
-    #[doc(hidden)]
     pub fn min_samples(self) -> u64 {
         match self.per_million {
             1_000_000.. => 1,

@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use super::error::{Problem, ResultsError, newer_version_message};
-use super::table::{Row, Rows};
+use super::table::{BadValue, Row, Rows};
 use super::{RunRow, SCHEMA_VERSION, sanity};
 use crate::csv_reader::{self, Cause, CsvError, Failure};
 
@@ -140,9 +140,13 @@ fn read_and_check<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, CsvError> {
         return Err(Cause::ControlCharacter.into());
     }
     let parsed: T = row.read()?;
-    parsed
-        .check()
-        .map_err(|error| Cause::Other(error.to_string()))?;
+    parsed.check().map_err(|error| match error {
+        BadValue::CutOff { column } => CsvError {
+            column: Some(column),
+            cause: Cause::CutOff,
+        },
+        _ => Cause::Other(error.to_string()).into(),
+    })?;
     sanity::check(&parsed, row)?;
     Ok(parsed)
 }

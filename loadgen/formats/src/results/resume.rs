@@ -14,7 +14,7 @@ use super::directory::{ResultDir, sync_directory};
 use super::error::{Problem, Reason, ResultsError};
 use super::keywords::{Operation, RunVerdict};
 use super::rows::{
-    ClusterLine, ElectionRow, EventRow, FaultRow, GeneratorRow, IntervalRow, PositionRow,
+    ClusterRow, ElectionRow, EventRow, FaultRow, GeneratorRow, IntervalRow, PositionRow,
     RefusalRow, RunLine, RunRow, StageRow,
 };
 use super::table::Row;
@@ -65,7 +65,6 @@ impl Recorded {
     }
 
     /// Like [`read`](Self::read), but treats the `repeated` runs as unfinished.
-    #[doc(hidden)]
     pub fn read_without(
         directory: &ResultDir,
         planned: &BTreeSet<String>,
@@ -81,7 +80,7 @@ impl Recorded {
         };
         reader.read(|row: &RunLine| &row.run_id);
         reader.read(|row: &IntervalRow| &row.run_id);
-        reader.read(|row: &ClusterLine| &row.run_id);
+        reader.read(|row: &ClusterRow| &row.run_id);
         reader.read(|row: &StageRow| &row.run_id);
         reader.read(|row: &RefusalRow| &row.run_id);
         reader.read(|row: &PositionRow| &row.run_id);
@@ -159,7 +158,6 @@ impl Recorded {
     ///
     /// # Errors
     /// The directory cannot be created.
-    #[doc(hidden)]
     pub fn create_backup_directory(&self) -> Result<PathBuf, ResultsError> {
         let backups = self.directory.path().join(BACKUP_DIRECTORY);
         let is_free = |path: &PathBuf| fs::symlink_metadata(path).is_err();

@@ -25,7 +25,6 @@ pub const UNFINISHED: &str = "find-max.unfinished";
 
 /// Returns the number of probes in the finished estimates, if `find-max` stopped early in this
 /// directory.
-#[doc(hidden)]
 pub fn finished_probes(directory: &Path) -> Option<usize> {
     let path = directory.join(UNFINISHED);
     if !path.is_file() {
@@ -89,9 +88,7 @@ pub fn ranked(probes: &[ProbeRow]) -> Vec<Search<'_>> {
 }
 
 /// The median of some estimates.
-#[doc(hidden)]
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Median<'a, T> {
     /// Of an even number of estimates, it is the lower one in the middle, because that rate has met
     /// the SLO.
@@ -103,7 +100,6 @@ pub struct Median<'a, T> {
 
 /// Returns the median of `estimates`. It is exact only if raising the lower bounds among them cannot
 /// change it.
-#[doc(hidden)]
 pub fn median<T>(
     estimates: &[T],
     rate_per_s: impl Fn(&T) -> f64,
@@ -127,7 +123,6 @@ pub fn median<T>(
 
 /// A percentile of an SLO that a probe had too few samples for. The probe may have met the SLO only
 /// because it contained none of the slow operations.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq)]
 pub struct FewSamples {
     operation: String,
@@ -154,7 +149,6 @@ impl fmt::Display for FewSamples {
 
 /// Says which samples the highest rate lacks, unless a probe met the SLO at that rate with enough of
 /// them. `rows` are those of all probes in `runs.csv`.
-#[doc(hidden)]
 pub fn few_samples(
     highest_per_s: f64,
     probes: &[ProbeRow],

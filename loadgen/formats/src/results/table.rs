@@ -41,7 +41,6 @@ pub trait Row: Serialize + DeserializeOwned {
 
     /// Returns upper bounds for columns, derived from the rest of the row, to detect a
     /// spreadsheet's damage.
-    #[doc(hidden)]
     fn sanity_checks(&self) -> Vec<SanityCheck> {
         Vec::new()
     }
@@ -65,6 +64,12 @@ pub enum BadValue {
         column: &'static str,
         /// The value.
         value: f64,
+    },
+    /// A spreadsheet has cut off a long text.
+    #[error("{column} is cut off")]
+    CutOff {
+        /// The column.
+        column: &'static str,
     },
     /// Nothing was counted, but there are times.
     #[error("count is 0, but the row has times")]
@@ -145,40 +150,8 @@ pub(super) fn check_finite(column: &'static str, value: Option<f64>) -> Result<(
 
 /// Appends rows to their file and syncs it. The rows before them stay as they are.
 pub(super) fn append<T: Row>(directory: &Path, rows: &[T]) -> Result<(), ResultsError> {
-    append_to(directory, T::FILE, T::columns(), rows)
-}
-
-/// Appends rows that have only a prefix of the file's `columns`, padded with empty cells.
-pub(super) fn append_padded<T: Row>(
-    directory: &Path,
-    columns: &[&str],
-    rows: &[T],
-) -> Result<(), ResultsError> {
-    let fields = T::columns().len();
-    let append = |width: usize| {
-        let padding = vec![""; width - fields];
-        let lines: Vec<_> = rows.iter().map(|row| (row, &padding)).collect();
-        append_to(directory, T::FILE, &columns[..width], &lines)
-    };
-    let outcome = append(columns.len());
-    if matches!(outcome, Err(ResultsError::Unreadable(_))) {
-        // An earlier version may have begun the file, without the last columns.
-        for width in fields..columns.len() {
-            if append(width).is_ok() {
-                return Ok(());
-            }
-        }
-    }
-    outcome
-}
-
-/// Does the same as [`append`], for a file with these columns.
-fn append_to(
-    directory: &Path,
-    name: &'static str,
-    columns: &[&str],
-    rows: &[impl Serialize],
-) -> Result<(), ResultsError> {
+    let name = T::FILE;
+    let columns = T::columns();
     let path = directory.join(name);
     let io_error = |action| ResultsError::io(action, &path);
     let mut options = OpenOptions::new();

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::{ArrivalModel, RunLine};
-use crate::settings::{Kind, NO_CONDITION, PERCENT, Setting, Value};
+use crate::settings::{Kind, NO_CONDITION, Setting, Value};
 use crate::systems::{Promise, System};
 use crate::workload::text::with_decimals;
 use crate::workload::{AS_NEEDED, with_commas};
@@ -38,7 +38,6 @@ impl fmt::Display for SettingValue {
     }
 }
 
-#[doc(hidden)]
 impl Setting {
     /// Converts a value to the unit of reports.
     pub fn shown(self, value: Value) -> SettingValue {
@@ -48,7 +47,7 @@ impl Setting {
             }
             Value::Count(number) | Value::Bytes(number) => number as f64,
             // A percentage, rounded to remove floating-point error.
-            Value::Rate(fraction) if self.is_percentage() => (fraction * 1e14).round() / 1e12,
+            Value::Share(fraction) => (fraction * 1e14).round() / 1e12,
             Value::Rate(number) | Value::Cpus(number) => number,
             Value::Time(time) => time.as_nanos() as f64 / 1e6,
             Value::Timeout(range) => {
@@ -129,7 +128,7 @@ impl Setting {
         let reaches = self.definition().reaches;
         match row.system.known() {
             Some(system) => reaches(system),
-            None => System::built_in().all(reaches),
+            None => System::ALL.into_iter().all(reaches),
         }
     }
 
@@ -137,7 +136,7 @@ impl Setting {
     pub fn of(self, row: &RunLine) -> Option<SettingValue> {
         let value = self.recorded(row)?;
         let is_missing = match self.definition().kind {
-            Kind::Count(_, PERCENT) => matches!(value, SettingValue::Word(_)),
+            Kind::Share { .. } => matches!(value, SettingValue::Word(_)),
             Kind::Count(..) | Kind::Size(_) => value == SettingValue::Number(0.0),
             _ => self == Setting::Consistency && row.has_only_local_reads(),
         };
@@ -199,7 +198,7 @@ impl Setting {
             (Kind::Delay(_), SettingValue::Number(0.0)) => NO_CONDITION.to_owned(),
             (_, SettingValue::Number(0.0)) if self.is_condition() => NO_CONDITION.to_owned(),
             (Kind::Delay(_) | Kind::Interval, SettingValue::Number(_)) => format!("{value} ms"),
-            (Kind::Count(_, PERCENT), SettingValue::Number(_)) => format!("{value}{PERCENT}"),
+            (Kind::Share { .. }, SettingValue::Number(_)) => format!("{value} %"),
             (Kind::Bandwidth, SettingValue::Number(_)) => format!("{value} MB/s"),
             (Kind::Size(_), SettingValue::Number(_)) => format!("{value} bytes"),
             _ => value.to_string(),
@@ -229,7 +228,7 @@ impl Setting {
     fn value_text(self, value: &SettingValue) -> String {
         match (self.definition().kind, value) {
             (_, SettingValue::Number(0.0)) if self == Setting::Operations => "unlimited".to_owned(),
-            (Kind::Count(_, PERCENT), _) => self.with_unit(value),
+            (Kind::Share { .. }, _) => self.with_unit(value),
             (Kind::Count(..) | Kind::Size(_), SettingValue::Number(count)) => count.to_string(),
             _ => self.with_unit(value),
         }

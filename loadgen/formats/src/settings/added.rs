@@ -1,4 +1,4 @@
-//! The values of the settings that no public struct has a field for.
+//! The values of the settings that have no field of their own.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +7,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Setting, Value};
 
-/// A run's values for the settings that were added after the public structs were released, such as
-/// `--cpus`. Missing ones have defaults.
+/// A run's values for the settings that have no field of their own, such as `--cpus`. Missing ones
+/// have defaults.
 ///
 /// Each value is parsed once. Its text stays for files, because a later version may write one that
 /// this version does not know.
@@ -31,8 +31,7 @@ impl Added {
         Setting::except_system_and_replicas().filter(|setting| setting.is_added())
     }
 
-    /// Sets the value of a setting. Panics if the setting has a field of its own in a public
-    /// struct.
+    /// Sets the value of a setting. Panics if the setting has a field of its own.
     pub fn set(&mut self, setting: Setting, text: String) {
         assert!(setting.is_added(), "{setting:?} has a field of its own");
         let value = setting.definition().kind.parse(&text).ok();
@@ -40,7 +39,6 @@ impl Added {
     }
 
     /// Like [`set`](Self::set), for a value that is parsed and checked already.
-    #[doc(hidden)]
     pub fn assign(&mut self, setting: Setting, value: Value) {
         assert!(setting.is_added(), "{setting:?} has a field of its own");
         let entry = Entry {
@@ -80,22 +78,20 @@ impl Added {
     /// Returns the fraction of reads, from 0 to 1; none if the workload keeps its own.
     pub(crate) fn reads(&self) -> Option<f64> {
         match self.value(Setting::Reads)? {
-            Value::Rate(fraction) => Some(fraction),
+            Value::Share(fraction) => Some(fraction),
             _ => None,
         }
     }
 
     /// Returns the fraction of Raft messages that are dropped, from 0 to 1; none without loss.
-    #[doc(hidden)]
     pub fn loss(&self) -> Option<f64> {
         match self.value(Setting::Loss)? {
-            Value::Rate(fraction) if fraction > 0.0 => Some(fraction),
+            Value::Share(fraction) if fraction > 0.0 => Some(fraction),
             _ => None,
         }
     }
 
     /// Returns the number of operations to measure; none if the run has only a duration.
-    #[doc(hidden)]
     pub fn operations(&self) -> Option<u64> {
         match self.value(Setting::Operations)? {
             Value::Count(count @ 1..) => Some(count as u64),
@@ -104,13 +100,11 @@ impl Added {
     }
 
     /// Whether the run's sends have ids, by which the system recognises a retry.
-    #[doc(hidden)]
     pub fn has_ids(&self) -> bool {
         self.value(Setting::Ids) != Some(Value::Word("off"))
     }
 
     /// Whether reqwest sends the load.
-    #[doc(hidden)]
     pub fn uses_reqwest(&self) -> bool {
         self.value(Setting::HttpClient) == Some(Value::Word("reqwest"))
     }

@@ -26,7 +26,7 @@ use strum::VariantArray as _;
 pub use table::Setting;
 pub(crate) use timing::MAX_DELAY;
 pub use timing::{TooSlow, check_delays, timeout_advice};
-pub(crate) use value::{CPUS, PERCENT};
+pub(crate) use value::CPUS;
 pub use value::{Kind, Refusal, Value, count, rate, within};
 
 use crate::systems::{Promise, System};
@@ -36,7 +36,6 @@ pub const NO_CONDITION: &str = "none";
 
 /// The description of one setting: a row of the table in `table.rs`.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Definition {
     /// The key in suites.
     pub key: &'static str,
@@ -98,7 +97,6 @@ pub enum Topic {
 
 /// The names of a setting in reports.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Names {
     /// The key in CSV and JSON.
     pub key: &'static str,
@@ -117,7 +115,6 @@ impl Setting {
     }
 }
 
-#[doc(hidden)]
 impl Setting {
     /// All settings of a configuration: every variant except [`Setting::Part`].
     pub const ALL: [Setting; Setting::VARIANTS.len() - 1] =
@@ -181,7 +178,7 @@ impl Setting {
 
     /// Whether the setting's value is a fraction, which reports show in percent.
     pub fn is_percentage(self) -> bool {
-        matches!(self.definition().kind, Kind::Count(_, PERCENT))
+        matches!(self.definition().kind, Kind::Share { .. })
     }
 
     /// Whether the setting's value is an added delay of the network or the disk.

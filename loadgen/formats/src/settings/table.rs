@@ -7,7 +7,7 @@ use telegraft_cluster::http::Consistency;
 use telegraft_cluster::node::{DEFAULT_MAILBOX_SIZE, MAX_BATCH, MAX_MAILBOX_SIZE};
 
 use super::timing::MAX_DELAY;
-use super::value::{ALL_CPUS, DEFAULT, PERCENT, SHARE};
+use super::value::{ALL_CPUS, DEFAULT};
 use super::{Definition, Kind, NO_CONDITION, Names, Topic, Value};
 use crate::settings::sites::Form;
 use crate::systems::{Promise, System};
@@ -19,7 +19,6 @@ use crate::workload::bounds::{CONNECTIONS, MESSAGE_BYTES, REPLICAS};
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumString, IntoStaticStr, VariantArray,
 )]
 #[strum(serialize_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Setting {
     /// Which `[[also]]` table a repeated configuration comes from. Comparing by this setting is an
     /// A/A test, so every significant difference is a false positive.
@@ -107,7 +106,6 @@ impl Setting {
     }
 
     /// Returns the setting's row of the table.
-    #[doc(hidden)]
     pub fn definition(self) -> Definition {
         match self {
             Setting::Part => Definition {
@@ -390,7 +388,7 @@ impl Setting {
                        The mix within the workload's reads and within its writes is unchanged.",
                 about: "The share of reads",
                 names: names("reads_percent", "share of reads", "reads (%)", "reads %"),
-                ..row("reads", Topic::Volume, SHARE)
+                ..row("reads", Topic::Volume, READ_SHARES)
             },
             Setting::Operations => Definition {
                 usual: Some(Value::Count(0)),
@@ -412,7 +410,7 @@ impl Setting {
                 ..row("http_client", Topic::Requests, HTTP_CLIENTS)
             },
             Setting::Loss => Definition {
-                usual: Some(Value::Rate(0.0)),
+                usual: Some(Value::Share(0.0)),
                 sweeps: true,
                 reaches: System::runs_own_replicas,
                 is_node_option: true,
@@ -442,7 +440,14 @@ impl Setting {
 const OPERATION_COUNTS: Kind = Kind::Count(0..=100_000_000, " operations");
 
 /// Beyond this bound, fewer than a quarter of the requests get a response.
-const LOSSES: Kind = Kind::Count(0..=50, PERCENT);
+const LOSSES: Kind = Kind::Share {
+    max_percent: 50,
+    allows_default: false,
+};
+const READ_SHARES: Kind = Kind::Share {
+    max_percent: 100,
+    allows_default: true,
+};
 
 // The words that settings take, each with its help. The first word is the default, unless the row
 // names another.
@@ -533,7 +538,7 @@ fn placement_row(key: &'static str, label: &'static str, kind: Kind) -> Definiti
 /// delay, or the first word.
 fn row(key: &'static str, topic: Topic, kind: Kind) -> Definition {
     let value_name = match kind {
-        Kind::Count(_, PERCENT) => "SHARE",
+        Kind::Share { .. } => "SHARE",
         Kind::Count(..) | Kind::Cpus => "N",
         Kind::Size(_) | Kind::Bandwidth => "BYTES",
         Kind::Rate => "RATE",
@@ -548,7 +553,7 @@ fn row(key: &'static str, topic: Topic, kind: Kind) -> Definition {
         topic,
         usual: match kind {
             Kind::Delay(_) => Some(Value::Time(Duration::ZERO)),
-            Kind::Timeout | Kind::Interval | Kind::Count(_, PERCENT) => Some(Value::Word(DEFAULT)),
+            Kind::Timeout | Kind::Interval | Kind::Share { .. } => Some(Value::Word(DEFAULT)),
             Kind::Sites(_) => Some(Value::Word(NO_CONDITION)),
             _ => kind.words().next().map(Value::Word),
         },

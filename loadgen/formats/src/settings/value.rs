@@ -24,19 +24,18 @@ pub(crate) const ALL_CPUS: &str = "all";
 /// pause, so it cannot enforce a much lower limit.
 pub(crate) const CPUS: RangeInclusive<f64> = 0.05..=1024.0;
 
-/// The unit that marks a [`Kind::Count`] as a percentage. [`SHARE`] says why it has no variant.
-pub(crate) const PERCENT: &str = " %";
-/// A share of the operations, or `default`. Its value is a [`Value::Rate`] from 0 to 1. Other
-/// programs may match [`Kind`] and [`Value`] in full, so neither can gain a variant for it.
-pub(crate) const SHARE: Kind = Kind::Count(FULL_PERCENT_RANGE, PERCENT);
-/// The bounds of [`SHARE`], in percent. A share with other bounds has no value `default`.
-const FULL_PERCENT_RANGE: RangeInclusive<usize> = 0..=100;
-
 /// The unit and the bounds of a setting.
 #[derive(Clone, Debug)]
 pub enum Kind {
     /// A count, with its bounds and the text that follows the bounds in error messages.
     Count(RangeInclusive<usize>, &'static str),
+    /// A share, which users write as a fraction or a percentage.
+    Share {
+        /// The upper bound, in percent.
+        max_percent: usize,
+        /// Whether `default` is a value, which leaves the share to the workload.
+        allows_default: bool,
+    },
     /// A size in bytes.
     Size(RangeInclusive<usize>),
     /// Operations per second.
@@ -64,8 +63,10 @@ pub enum Value {
     Count(usize),
     /// Bytes, or bytes per second.
     Bytes(usize),
-    /// Operations per second, or a fraction from 0 to 1 if the setting is a percentage.
+    /// Operations per second.
     Rate(f64),
+    /// A fraction from 0 to 1.
+    Share(f64),
     /// A CPU limit.
     Cpus(f64),
     /// A time.
@@ -119,7 +120,7 @@ impl fmt::Display for Value {
         match *self {
             Value::Count(count) => count.fmt(f),
             Value::Bytes(bytes) => f.write_str(&size_text(bytes as u64)),
-            Value::Rate(number) | Value::Cpus(number) => number.fmt(f),
+            Value::Rate(number) | Value::Share(number) | Value::Cpus(number) => number.fmt(f),
             Value::Time(time) => f.write_str(&duration_text(time)),
             // Write `u` for `µ`, because the text becomes part of file names.
             Value::Timeout(range) => f.write_str(&range.to_string().replace('µ', "u")),
@@ -135,11 +136,11 @@ impl Kind {
     /// The text is not a value of this kind, or no cluster could work with it.
     pub fn parse(&self, text: &str) -> Result<Value, Refusal> {
         match self {
-            Kind::Count(bounds, PERCENT) if *bounds == FULL_PERCENT_RANGE && text == DEFAULT => {
+            Kind::Share { allows_default, .. } if *allows_default && text == DEFAULT => {
                 Ok(Value::Word(DEFAULT))
             }
-            Kind::Count(bounds, PERCENT) => {
-                parse_bounded_fraction(text, *bounds.end()).map(Value::Rate)
+            Kind::Share { max_percent, .. } => {
+                parse_bounded_fraction(text, *max_percent).map(Value::Share)
             }
             Kind::Count(bounds, _) if bounds.contains(&0) => {
                 Ok(Value::Count(saturating_usize(parse_count(text)?)))
@@ -203,7 +204,7 @@ impl Kind {
     pub fn short(&self, value: Value) -> String {
         match (self, value) {
             (Kind::Sites(form), Value::Word(text)) => form.short(text),
-            (Kind::Count(_, PERCENT), Value::Rate(share)) => with_decimals(share * 100.0, 12),
+            (_, Value::Share(share)) => with_decimals(share * 100.0, 12),
             _ => value.to_string(),
         }
     }

@@ -29,7 +29,6 @@ impl Added {
     }
 
     /// Refuses what the run's HTTP client cannot do.
-    #[doc(hidden)]
     pub fn check_http_client(&self, workload: &Workload, tls: Tls) -> Result<(), SuiteError> {
         let unsupported = match (tls, workload.transport) {
             (Tls::On, _) if self.uses_reqwest() => "TLS",

@@ -19,7 +19,6 @@ impl Suite {
     ///
     /// # Errors
     /// The user has asked for a limit that cannot work.
-    #[doc(hidden)]
     pub fn fit_cpus(
         &mut self,
         on_hosts: bool,

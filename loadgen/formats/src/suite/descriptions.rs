@@ -13,7 +13,7 @@ pub(super) fn drop_outdated(workload: &mut Workload, overrides: &Overrides) {
         is_of_workload && (overrides.field(setting).is_some() || overrides.sweep.has(setting))
     });
     let changes_replay = overrides.speed.is_some() || overrides.busiest.is_some();
-    let replaces_faults = !workload.faults.is_empty() && !overrides.sweep.faults.is_empty();
+    let replaces_faults = !workload.faults.is_empty() && !overrides.faults.is_empty();
     if changes_load || changes_replay || replaces_faults {
         workload.description.clear();
     }

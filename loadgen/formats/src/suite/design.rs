@@ -58,7 +58,7 @@ impl Part {
     ///
     /// # Errors
     /// The part has a rate, and one of the workloads cannot have one: it replays a recording, or
-    /// only polls. [`load`](super::load()) refuses such parts.
+    /// only polls. [`open`](super::open) refuses such parts.
     pub fn workloads_as_run(&self) -> Result<Vec<Workload>, SuiteError> {
         let overrides = Overrides {
             consistency: self.consistency,
@@ -105,7 +105,6 @@ impl Suite {
     }
 }
 
-#[doc(hidden)]
 impl Suite {
     /// Returns the settings of each configuration: first those of the suite, then those of each
     /// part.

@@ -11,7 +11,6 @@ const MAX_ELECTIONS: usize = 5;
 /// The longest stress run.
 const LONGEST_STRESS: Duration = Duration::from_secs(30);
 
-#[doc(hidden)]
 impl Suite {
     /// Gives all configurations this number of trials.
     pub fn set_trials(&mut self, trials: u32) {

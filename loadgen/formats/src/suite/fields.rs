@@ -1,6 +1,5 @@
-//! Maps settings to the fields of [`Overrides`] and the variants of [`Assignment`]. These public
-//! types cannot grow, so a newer setting is stored in the [`Sweep`](super::Sweep), where a single
-//! value is a list of one.
+//! Maps settings to the fields of [`Overrides`] and the variants of [`Assignment`]. A setting without
+//! a field is stored in the [`Sweep`](super::Sweep), where a single value is a list of one.
 
 use std::num::NonZeroU64;
 use std::time::Duration;
@@ -15,7 +14,6 @@ use crate::workload::{Tls, Transport};
 
 /// A setting with one value.
 #[derive(Clone, Copy, Debug, PartialEq)]
-#[non_exhaustive]
 pub enum Assignment {
     /// As [`Overrides::clients`].
     Clients(usize),
@@ -73,7 +71,6 @@ impl Assignment {
 
 impl Overrides {
     /// Gives a setting one value of its kind, or a list to sweep.
-    #[doc(hidden)]
     pub fn set(&mut self, setting: Setting, values: &[Value]) {
         use Value::{Bytes, Count, Rate, Time, Word};
         let conditions = &mut self.conditions;

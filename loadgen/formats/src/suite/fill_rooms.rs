@@ -17,7 +17,6 @@ impl Suite {
     /// note for each.
     ///
     /// A resumed job does not call this, because its stored suite has the prefill already.
-    #[doc(hidden)]
     pub fn fill_rooms(&mut self) -> BTreeSet<String> {
         let parts = self.also.iter_mut();
         let parts = parts.map(|part| (&part.sweep, &mut part.workloads));
@@ -54,7 +53,7 @@ impl Suite {
 /// Whether one of the sweep's shares of reads is 100 %.
 fn reaches_all_reads(sweep: &Sweep) -> bool {
     let mut lists = sweep.lists();
-    lists.any(|(setting, list)| setting == Setting::Reads && list.contains(&Value::Rate(1.0)))
+    lists.any(|(setting, list)| setting == Setting::Reads && list.contains(&Value::Share(1.0)))
 }
 
 /// Returns the number of messages per room that fill one page. None if the workload has a prefill,

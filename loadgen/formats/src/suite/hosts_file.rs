@@ -29,7 +29,6 @@ const MAX_NAME_BYTES: usize = 300;
 /// The machines that a job runs on, and how they are reached. ⚠ Only the command line creates a
 /// `HostList`, so no suite and no result directory can start a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct HostList {
     /// The options with which the user can name these hosts again.
     pub options: String,
@@ -47,7 +46,6 @@ pub struct HostList {
 
 /// One machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Host {
     /// The name that is passed to the launcher, such as `ssh`.
     pub name: String,
@@ -109,7 +107,6 @@ impl HostList {
     }
 
     /// Returns the number of hosts that generate load.
-    #[doc(hidden)]
     pub fn generators(&self) -> usize {
         self.hosts.iter().filter(|host| host.is_generator).count()
     }

@@ -10,7 +10,6 @@ use crate::workload::bounds::{MAX_DURATION, MIN_DURATION};
 
 /// The options of a whole job. They are not settings of a run, so they cannot be swept and do not
 /// appear in configuration names.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct JobOptions {
     /// Whether each run writes its operations to `samples/`.

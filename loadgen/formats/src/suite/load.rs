@@ -65,7 +65,6 @@ const DEFAULT_REPLICAS: usize = 3;
 const MIN_REPLICAS_WITH_FAULTS: usize = 3;
 
 /// A suite with the overrides applied, together with its job options and notes for the user.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct OpenedSuite {
     /// The suite.
@@ -86,7 +85,6 @@ pub struct OpenedSuite {
 ///
 /// # Errors
 /// The error with its file and line.
-#[doc(hidden)]
 pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError> {
     overrides::check(overrides)?;
     let source = Source::find("suite", name, None, &[&SUITES, &WORKLOADS])?;
@@ -203,7 +201,6 @@ fn leave_out_incompatible_parts(suite: &mut Suite, overrides: &Overrides) -> Vec
 impl Suite {
     /// Removes the parts with a setting that `is_unwanted` accepts, unless the suite itself has
     /// such a setting. Returns a note that names the removed parts.
-    #[doc(hidden)]
     pub fn leave_out_parts(
         &mut self,
         is_unwanted: impl Fn(Setting) -> bool,
@@ -274,7 +271,6 @@ pub fn load_alone(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError
 
 /// Reads only the workloads that a suite's file defines. Unlike [`open`], this needs no system
 /// file.
-#[doc(hidden)]
 pub fn inline_workloads(path: &str) -> Result<Vec<Workload>, SuiteError> {
     let source = Source::find("suite", path, None, &[])?;
     source.located(read_inline_workloads(
@@ -546,7 +542,6 @@ fn check_faults(
     Ok(())
 }
 
-#[doc(hidden)]
 impl Workload {
     /// Checks that every fault begins within a measured time of `duration`.
     ///

@@ -3,9 +3,8 @@
 //! A workload describes what clients do. A suite lists the systems that run workloads, and how
 //! often and how long. `workloads/README.md` documents both formats.
 //!
-//! [`load`] reads a suite with its workloads and applies the [`Overrides`] of the command line.
-//! [`Suite::configurations`] lists what the suite runs. The product itself uses `open` and
-//! `Suite::resolve`, whose types can grow.
+//! [`open`] reads a suite with its workloads and applies the [`Overrides`] of the command line.
+//! [`Suite::resolve`] lists what the suite runs.
 
 mod added;
 mod built_in;
@@ -65,9 +64,6 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 pub use write::{stored_fields, stored_text};
 
-pub use crate::released::{
-    Configuration, Loaded, in_turn, load, load_described, load_with_note, resolved_text,
-};
 use crate::settings::Setting;
 use crate::systems::System;
 pub use crate::workload::DEFAULT_MAX_ERRORS;
@@ -120,18 +116,13 @@ pub struct Overrides {
     pub transport: Option<Transport>,
     /// The network and the disks.
     pub conditions: ConditionOverrides,
-    /// Lists of values. They replace the single values above, and only [`load`] takes them.
+    /// The faults of every workload, unless this is empty.
+    pub faults: Vec<Fault>,
+    /// Lists of values. They replace the single values above, and only [`open`] takes them.
     pub sweep: Sweep,
 }
 
 impl Overrides {
-    /// Replaces the faults of every workload, unless `faults` is empty.
-    #[doc(hidden)]
-    pub fn set_faults(&mut self, mut faults: Vec<Fault>) {
-        faults.sort_by_key(|fault| fault.at);
-        self.sweep.faults = faults;
-    }
-
     /// Whether a user's own program is among the systems. These then replace the systems of the
     /// suite's parts too.
     fn has_own_program(&self) -> bool {
@@ -151,7 +142,7 @@ impl Overrides {
             ("--replicas", self.replicas.is_some()),
             ("--workload", self.workloads.is_some()),
             ("--replay", self.trace.is_some()),
-            ("--fault", !self.sweep.faults.is_empty()),
+            ("--fault", !self.faults.is_empty()),
         ];
         let mut given_options = Vec::new();
         for (option, is_given) in options {

@@ -46,7 +46,7 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
             check_value(setting, value)?;
         }
     }
-    let faults = &overrides.sweep.faults;
+    let faults = &overrides.faults;
     check_bounds(
         "the number of faults",
         Some(faults.len()),
@@ -211,8 +211,8 @@ fn override_workloads(workloads: &mut [Workload], overrides: &Overrides) -> Resu
         override_with(&mut workload.consistency, &overrides.consistency);
         override_with(&mut workload.targets, &overrides.targets);
         override_with(&mut workload.transport, &overrides.transport);
-        if !overrides.sweep.faults.is_empty() {
-            replace_faults(workload, &overrides.sweep.faults);
+        if !overrides.faults.is_empty() {
+            replace_faults(workload, &overrides.faults);
         }
         if let Some(rate) = overrides.rate {
             make_open_loop(workload, rate)?;
@@ -251,6 +251,7 @@ fn replace_faults(workload: &mut Workload, faults: &[Fault]) {
         workload.max_errors = None;
     }
     workload.faults = faults.to_vec();
+    workload.faults.sort_by_key(|fault| fault.at);
 }
 
 /// Makes the workload an open loop with a constant rate.

@@ -236,8 +236,8 @@ mod tests {
     fn sweep_with_rates(rates: [f64; 2]) -> Sweep {
         let mut sweep = Sweep::default();
         sweep.extend(Setting::Rate, &rates.map(Value::Rate));
-        sweep.extend(Setting::Reads, &[0.5, 0.9].map(Value::Rate));
-        sweep.extend(Setting::Loss, &[0.0, 0.01].map(Value::Rate));
+        sweep.extend(Setting::Reads, &[0.5, 0.9].map(Value::Share));
+        sweep.extend(Setting::Loss, &[0.0, 0.01].map(Value::Share));
         sweep
     }
 

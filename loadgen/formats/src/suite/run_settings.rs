@@ -18,11 +18,7 @@ use crate::workload::{Tls, Workload};
 /// An option comes here through `Overrides::set` (`fields.rs`), [`open`](super::open) (`load.rs`)
 /// and [`Suite::resolve`] (`design.rs`). If `Overrides` has no field for it, it travels in the
 /// [`Sweep`](super::Sweep), as a list of one value or more.
-///
-/// Only this crate can construct the type, so a new field is no breaking change.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct RunSettings {
     /// The name of the configuration, which is unique in the suite: `telegraft-3-write-heavy`, or
     /// `telegraft-3-write-heavy-fifo` in the part `fifo`. Swept values end it: `-clients-8`.
@@ -92,34 +88,23 @@ impl RunSettings {
 /// trial runs them backwards, which cancels a linear drift in the machine's speed. Each pair of
 /// trials starts one configuration later, so that no configuration always runs right after another
 /// workload.
-#[doc(hidden)]
-pub fn interleave<T>(
-    configurations: &[T],
-    workload_and_trials: fn(&T) -> (&Workload, u32),
-) -> Vec<(u32, &T)> {
-    let workload_name = |configuration| {
-        let (workload, _) = workload_and_trials(configuration);
-        &workload.name
-    };
-    let trials = |configuration| {
-        let (_, trials) = workload_and_trials(configuration);
-        trials
-    };
-    let mut groups: Vec<Vec<&T>> = Vec::new();
+pub fn interleave(configurations: &[RunSettings]) -> Vec<(u32, &RunSettings)> {
+    let mut groups: Vec<Vec<&RunSettings>> = Vec::new();
     for configuration in configurations {
         match groups
             .iter_mut()
-            .find(|group| workload_name(group[0]) == workload_name(configuration))
+            .find(|group| group[0].workload.name == configuration.workload.name)
         {
             Some(group) => group.push(configuration),
             None => groups.push(vec![configuration]),
         }
     }
+    let trials = configurations.iter().map(|settings| settings.trials);
     let mut runs = Vec::new();
-    for trial in 1..=configurations.iter().map(trials).max().unwrap_or(0) {
+    for trial in 1..=trials.max().unwrap_or(0) {
         for group in &groups {
             let mut order = group.clone();
-            order.retain(|configuration| trial <= trials(*configuration));
+            order.retain(|configuration| trial <= configuration.trials);
             let trial_pair = (trial as usize - 1) / 2;
             let rotation = trial_pair % order.len().max(1);
             order.rotate_left(rotation);

@@ -29,7 +29,6 @@ const MAX_SET_UP_WRITES: usize = 10_000;
 
 /// The trials of the workloads that suit short runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Short {
     /// The number of trials.
     pub trials: u32,

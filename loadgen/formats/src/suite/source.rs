@@ -9,6 +9,7 @@ use toml::de::DeTable;
 
 use super::SuiteError;
 use super::document::Invalid;
+use crate::encoding;
 use crate::workload::units::{parse_duration, parse_fraction, parse_size};
 use crate::workload::{names, text};
 
@@ -109,11 +110,19 @@ impl Source {
             return Err(unreadable(&message));
         }
         let origin = path.display().to_string();
-        let text = text::decoded(&bytes).map_err(|error| SuiteError::Invalid {
+        let invalid = |line, message| SuiteError::Invalid {
             origin: origin.clone(),
-            line: 1,
-            message: error.to_string(),
-        })?;
+            line,
+            message,
+        };
+        let text = encoding::decode(&bytes)
+            .map_err(|error| invalid(error.line as usize, error.to_string()))?;
+        if text.contains('\0') {
+            let message =
+                "this is UTF-16 without a byte-order mark, or not text: save the file as UTF-8";
+            return Err(invalid(1, message.to_owned()));
+        }
+        let text = text.replace("\r\n", "\n").replace('\r', "\n");
         let stem = path.file_stem().unwrap_or_default();
         Ok(Source {
             origin,

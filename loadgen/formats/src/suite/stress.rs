@@ -12,7 +12,6 @@ pub(super) const KEY: &str = "stress";
 
 /// A stress run that follows the other runs of a suite. It takes the suite's seed and mailbox.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Stress {
     /// The number of replicas.
     pub replicas: usize,

@@ -6,23 +6,18 @@ use std::time::Duration;
 use super::document::{Invalid, Item, Table};
 use super::fields::Assignment;
 use super::listed::read_distinct;
-use super::{JobOptions, Overrides, places};
+use super::{Overrides, places};
 use crate::settings::sites::WORLD;
-use crate::settings::{Added, CPUS, Kind, PERCENT, Setting, Topic, Value};
+use crate::settings::{Added, CPUS, Kind, Setting, Topic, Value};
 use crate::systems::System;
+use crate::workload::Tls;
 use crate::workload::bounds::{BANDWIDTH, MAX_RATE, MIN_RATE};
-use crate::workload::{Fault, Tls};
 
 /// A list of values for each swept setting. A suite runs every combination of these values, which
 /// replace what the suite or its workloads set.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Sweep {
     lists: BTreeMap<Setting, Vec<Value>>,
-    /// Carries the job's options from `load` to `resolved_text` in `released.rs`, because `Suite`
-    /// cannot gain a field.
-    pub(crate) job_options: JobOptions,
-    /// The faults of [`Overrides::set_faults`], because that type cannot gain a field.
-    pub(super) faults: Vec<Fault>,
 }
 
 /// One point of a sweep: it has one value of each swept setting.
@@ -66,10 +61,7 @@ impl Sweep {
     pub(super) fn only_topic(&self, topic: Topic) -> Sweep {
         let mut lists = self.lists.clone();
         lists.retain(|setting, _| setting.definition().topic == topic);
-        Sweep {
-            lists,
-            ..self.clone()
-        }
+        Sweep { lists }
     }
 
     /// Returns the number of combinations, saturating at `u64::MAX`.
@@ -183,7 +175,6 @@ impl Sweep {
     }
 }
 
-#[doc(hidden)]
 impl Sweep {
     /// Whether the setting has a list.
     pub fn has(&self, setting: Setting) -> bool {
@@ -234,7 +225,7 @@ pub(super) fn settings_with_keys(field_settings: &[Setting]) -> impl Iterator<It
 /// Reads one value of a setting.
 pub(super) fn read_value(setting: Setting, item: &Item<'_>) -> Result<Value, Invalid> {
     Ok(match setting.definition().kind {
-        kind @ Kind::Count(_, PERCENT) => {
+        kind @ Kind::Share { .. } => {
             let parsed = match item.as_text() {
                 Some(text) => kind.parse(text),
                 None => kind.parse(&item.share()?.to_string()),
@@ -269,7 +260,7 @@ mod tests {
     #[test]
     fn a_sweep_of_percentages_names_its_unit() {
         let mut sweep = Sweep::default();
-        sweep.extend(Setting::Loss, &[0.0, 0.01].map(Value::Rate));
+        sweep.extend(Setting::Loss, &[0.0, 0.01].map(Value::Share));
         let descriptions: Vec<String> = sweep.descriptions().collect();
         assert_eq!(descriptions, ["loss (in %) over 0, 1"]);
     }

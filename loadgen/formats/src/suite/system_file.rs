@@ -67,7 +67,6 @@ pub(super) fn reject(source: &Source, table: &Table<'_>) -> Result<(), SuiteErro
 impl SystemFile {
     /// Returns the paths that `files` lists. They come from the text, because this struct cannot
     /// gain a field.
-    #[doc(hidden)]
     pub fn listed_files(&self) -> Vec<String> {
         let Ok(document) = DeTable::parse(&self.text) else {
             return Vec::new();

@@ -1,4 +1,4 @@
-//! Writing of a suite as a single file, which [`load`](super::load()) reads as the same suite.
+//! Writing of a suite as a single file, which [`open`](super::open) reads as the same suite.
 
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write as _};
@@ -17,7 +17,6 @@ use crate::workload::{
 
 /// Returns the text of `suite.toml`, with everything needed to run the suite again. The job's
 /// `nonce` is included only for the record.
-#[doc(hidden)]
 pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
     let mut out = TomlText(String::new());
     out.optional(
@@ -93,7 +92,6 @@ pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
 
 /// Returns each key that `suite.toml` stores for a workload, such as `population.users`, with its
 /// value.
-#[doc(hidden)]
 pub fn stored_fields(workload: &Workload) -> BTreeMap<String, String> {
     let mut out = TomlText(String::new());
     out.workload("workload", workload);
@@ -175,7 +173,9 @@ impl TomlText {
     /// Writes the lists of a sweep, and the single values of the settings that have no list.
     fn settings(&mut self, sweep: &Sweep, unswept: impl IntoIterator<Item = Assignment>) {
         let text = |value: &Value| match value {
-            Value::Count(_) | Value::Rate(_) | Value::Cpus(_) => value.to_string(),
+            Value::Count(_) | Value::Rate(_) | Value::Share(_) | Value::Cpus(_) => {
+                value.to_string()
+            }
             _ => quoted(value),
         };
         for (setting, value) in unswept.into_iter().map(Assignment::split) {

@@ -61,7 +61,6 @@ impl SystemFile {
     ];
     /// Further placeholders of `command`: the parts of `{peer_listen}`, and of the replica's own
     /// address in `{peers}`.
-    #[doc(hidden)]
     pub const ADDRESS_PARTS: [&str; 4] = [
         "peer_listen_host",
         "peer_listen_port",

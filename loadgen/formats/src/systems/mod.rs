@@ -7,7 +7,6 @@ pub mod template;
 
 use std::fmt;
 use std::str::FromStr;
-use std::sync::LazyLock;
 
 pub use file::{OPTIONAL_PARTS, SystemFile, in_path};
 pub use promises::{Promise, Promises};
@@ -32,15 +31,13 @@ pub enum System {
     Etcd,
     /// A cluster of NATS with JetStream.
     Nats,
-    /// A user's own program. This enum cannot grow, so a new built-in system in `table.rs` uses
-    /// this variant too, with a file that has only a name. ⚠ No name parses to a file with a
-    /// command, so a suite or a result directory cannot start a program.
-    #[doc(hidden)]
+    /// A user's own program. ⚠ No name parses to this variant, so a suite or a result directory
+    /// cannot start a program.
     File(&'static SystemFile),
 }
 
 impl System {
-    /// The built-in systems that have a variant.
+    /// The built-in systems.
     pub const ALL: [System; 4] = [System::Telegraft, System::Null, System::Etcd, System::Nats];
 
     /// Returns its name in files and on the command line.
@@ -52,22 +49,6 @@ impl System {
             System::Nats => "nats",
             System::File(file) => file.name.as_str(),
         }
-    }
-}
-
-#[doc(hidden)]
-impl System {
-    /// Returns every built-in system.
-    pub fn built_in() -> impl Iterator<Item = System> {
-        static WITHOUT_VARIANT: LazyLock<Vec<SystemFile>> = LazyLock::new(|| {
-            let file = |row: &Definition| SystemFile {
-                name: row.name.to_owned(),
-                ..SystemFile::default()
-            };
-            BUILT_IN[System::ALL.len()..].iter().map(file).collect()
-        });
-        let without_variant = WITHOUT_VARIANT.iter().map(System::File);
-        System::ALL.into_iter().chain(without_variant)
     }
 
     /// Returns the system's entry in `BUILT_IN`; none for a user's program, which cannot have the
@@ -132,7 +113,7 @@ impl System {
     /// Returns the system file of a user's own program; none for a built-in system.
     pub fn file(self) -> Option<&'static SystemFile> {
         match self {
-            System::File(file) if self.definition().is_none() => Some(file),
+            System::File(file) => Some(file),
             _ => None,
         }
     }
@@ -154,7 +135,7 @@ impl FromStr for System {
     type Err = UnknownName;
 
     fn from_str(text: &str) -> Result<Self, UnknownName> {
-        let found = System::built_in().find(|system| system.name() == text);
+        let found = System::ALL.into_iter().find(|system| system.name() == text);
         found.ok_or_else(|| UnknownName::among::<System>(text))
     }
 }
@@ -204,9 +185,9 @@ mod tests {
 
     #[test]
     fn built_in_names_round_trip_and_are_not_user_programs() {
-        let names: Vec<_> = System::built_in().map(System::name).collect();
+        let names: Vec<_> = System::ALL.into_iter().map(System::name).collect();
         assert_eq!(names, System::VARIANTS);
-        for system in System::built_in() {
+        for system in System::ALL {
             let text = serde_json::to_string(&system).unwrap();
             assert_eq!(serde_json::from_str::<System>(&text).unwrap(), system);
             assert_eq!(system.file(), None);

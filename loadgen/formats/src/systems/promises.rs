@@ -14,7 +14,6 @@ use crate::workload::{Arrival, Kind, Workload};
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumString, IntoStaticStr, VariantArray,
 )]
 #[strum(serialize_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Promise {
     /// The replicas keep every acknowledged message. So the system can be audited, and faults can
     /// be injected.

@@ -33,7 +33,7 @@ pub(super) struct Definition {
     pub(super) max_replicas: Option<usize>,
 }
 
-/// The first rows are those of [`System::ALL`](super::System::ALL), in its order.
+/// The rows of [`System::ALL`](super::System::ALL), in its order.
 pub(super) const BUILT_IN: &[Definition] = &[
     Definition {
         name: "telegraft",

@@ -14,7 +14,6 @@ mod model;
 pub mod names;
 mod reads;
 mod sizes;
-#[doc(hidden)]
 pub mod spreadsheet;
 mod step;
 pub mod text;

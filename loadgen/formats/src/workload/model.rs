@@ -17,7 +17,6 @@ use crate::workload::trace::Selection;
 pub const AS_NEEDED: usize = 0;
 
 /// The default of `max_errors` for a workload without faults.
-#[doc(hidden)]
 pub const DEFAULT_MAX_ERRORS: f64 = 0.01;
 
 /// A workload.
@@ -115,7 +114,6 @@ impl Workload {
     }
 }
 
-#[doc(hidden)]
 impl Workload {
     /// Returns the largest share of the operations that may fail in a valid run.
     pub fn error_limit(&self) -> f64 {
@@ -254,7 +252,6 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     parse_err_ty = UnknownName,
     parse_err_fn = UnknownName::among::<Transport>
 )]
-#[non_exhaustive]
 pub enum Transport {
     /// HTTP/1.1, with a connection for each client.
     #[default]
@@ -284,7 +281,6 @@ pub enum Transport {
     parse_err_ty = UnknownName,
     parse_err_fn = UnknownName::among::<Tls>
 )]
-#[non_exhaustive]
 pub enum Tls {
     /// Nothing is encrypted.
     #[default]
@@ -474,7 +470,6 @@ pub enum Think {
 
 impl Think {
     /// Returns the mean think time.
-    #[doc(hidden)]
     pub fn mean(self) -> Duration {
         match self {
             Think::None => Duration::ZERO,
@@ -608,7 +603,6 @@ pub struct Polling {
 
 /// Users who subscribe to their inboxes, each on a socket of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Listening {
     /// The number of listeners. They are the first users of the population.
     pub users: usize,
@@ -621,7 +615,6 @@ pub struct Listening {
 impl Listening {
     /// How long a listener waits for a silent replica. A replica sends an empty page after 5 s
     /// without messages, and an error if the first page is not ready after 5 s.
-    #[doc(hidden)]
     pub const SILENCE_LIMIT: Duration = Duration::from_secs(7);
 
     /// Returns the number of listeners that read their socket.
@@ -645,7 +638,6 @@ impl Listening {
     VariantNames,
 )]
 #[strum(serialize_all = "lowercase")]
-#[non_exhaustive]
 pub enum ListenOn {
     /// All replicas.
     #[default]
@@ -658,7 +650,6 @@ pub enum ListenOn {
 
 impl Polling {
     /// Returns the number of online users.
-    #[doc(hidden)]
     pub fn online(&self, population: &Population) -> usize {
         self.users.unwrap_or(population.users)
     }
@@ -693,7 +684,6 @@ pub struct Slo {
 
 impl Slo {
     /// Returns each percentile that has an SLO, in thousandths, with its limit.
-    #[doc(hidden)]
     pub fn limits(&self) -> impl Iterator<Item = (u64, Duration)> {
         let limits = [500, 900, 950, 990, 999, 1000]
             .into_iter()
@@ -743,7 +733,6 @@ pub struct Fault {
     VariantNames,
 )]
 #[strum(serialize_all = "kebab-case")]
-#[non_exhaustive]
 pub enum FaultAction {
     /// SIGKILL.
     Kill,
@@ -766,7 +755,6 @@ impl FaultAction {
     }
 }
 
-#[doc(hidden)]
 impl FaultAction {
     /// Returns the words before the replica's name in an event: `restart of`.
     pub fn label(self) -> &'static str {

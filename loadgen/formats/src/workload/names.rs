@@ -61,7 +61,6 @@ pub struct UnknownName {
 
 impl UnknownName {
     /// The error for `text`, which is none of the names of `T`.
-    #[doc(hidden)]
     pub fn among<T: VariantNames>(text: &str) -> Self {
         UnknownName {
             text: text.to_owned(),

@@ -56,7 +56,6 @@ impl Sizes {
     }
 }
 
-#[doc(hidden)]
 impl Sizes {
     /// Returns the median size, in bytes.
     pub fn p50(&self) -> usize {

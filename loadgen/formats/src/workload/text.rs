@@ -1,27 +1,4 @@
-//! Text helpers: decodes files as editors save them, makes untrusted text safe to print, and
-//! formats counts for messages.
-
-use std::io::Read as _;
-
-use crate::csv_reader;
-
-/// The file has NUL bytes, which no text has.
-#[derive(Debug, thiserror::Error)]
-#[error("this is UTF-16 without a byte-order mark, or not text: save the file as UTF-8")]
-pub struct NulBytes;
-
-/// Decodes a file in UTF-8, in Windows-1252, or in the encoding that its byte-order mark names.
-/// Lines end with `\n` in the result.
-pub fn decoded(bytes: &[u8]) -> Result<String, NulBytes> {
-    let mut text = Vec::new();
-    let read = csv_reader::decoded(bytes).read_to_end(&mut text);
-    read.expect("a slice can be read");
-    let text = csv_reader::utf8_or_windows_1252(&text);
-    if text.contains('\0') {
-        return Err(NulBytes);
-    }
-    Ok(unix_lines(&text))
-}
+//! Text helpers: makes untrusted text safe to print, and formats counts for messages.
 
 /// Returns text from a file as one line that is safe to print. Tabs and line breaks become spaces.
 /// Other control characters, which a terminal could interpret, become U+FFFD.
@@ -40,11 +17,6 @@ pub fn excerpt(body: &[u8]) -> String {
     let text = String::from_utf8_lossy(&body[..body.len().min(MAX_BYTES)]);
     let ellipsis = if body.len() > MAX_BYTES { "…" } else { "" };
     printable(text.trim()) + ellipsis
-}
-
-/// Converts the line ends of Windows (`\r\n`) and of old Macs (`\r`).
-fn unix_lines(text: &str) -> String {
-    text.replace("\r\n", "\n").replace('\r', "\n")
 }
 
 /// Returns an error message for a character that only looks like TOML, such as a typographic
@@ -119,33 +91,6 @@ pub fn with_commas(number: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn text_is_read_as_editors_save_it() {
-        let text = "# Größe\nname = \"a\"\n";
-        let utf16 = |mark: [u8; 2], bytes: fn(u16) -> [u8; 2]| -> Vec<u8> {
-            mark.into_iter()
-                .chain(text.encode_utf16().flat_map(bytes))
-                .collect()
-        };
-        for bytes in [
-            text.as_bytes().to_vec(),
-            [b"\xef\xbb\xbf", text.as_bytes()].concat(),
-            b"# Gr\xf6\xdfe\nname = \"a\"\n".to_vec(),
-            utf16([0xff, 0xfe], u16::to_le_bytes),
-            utf16([0xfe, 0xff], u16::to_be_bytes),
-            text.replace('\n', "\r\n").into_bytes(),
-            text.replace('\n', "\r").into_bytes(),
-        ] {
-            assert_eq!(decoded(&bytes).ok().as_deref(), Some(text));
-        }
-    }
-
-    #[test]
-    fn utf16_without_a_byte_order_mark_is_refused() {
-        let bytes: Vec<u8> = "a = 1".encode_utf16().flat_map(u16::to_le_bytes).collect();
-        assert!(decoded(&bytes).is_err());
-    }
 
     #[test]
     fn lookalike_characters_are_explained() {

@@ -116,7 +116,6 @@ pub fn parse_number(text: &str) -> Result<f64, ValueError> {
 }
 
 /// Parses `5%` or `0.05` as 0.05. The caller checks the bounds.
-#[doc(hidden)]
 pub fn parse_fraction(text: &str) -> Option<f64> {
     // Append an exponent instead of dividing by 100, so that "0.7%" gives exactly 0.007, and so the
     // same `config_hash`.

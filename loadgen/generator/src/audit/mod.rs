@@ -136,32 +136,19 @@ impl Reachable {
     }
 }
 
-/// Audits the replicas at `urls`. `last_index` is the highest log index that a client saw
-/// acknowledged. The replicas may take `limit` to apply the whole log.
-pub async fn audit(
-    driver: &'static dyn Driver,
-    expected: Expected,
-    urls: &[String],
-    last_index: u64,
-    limit: Duration,
-) -> Verdict {
-    let (verdict, _) = audit_with_coverage(driver, expected, urls, last_index, limit).await;
-    verdict
-}
-
 /// How many messages an audit that passed could check.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Coverage {
+    /// The messages that clients saw acknowledged.
     pub acknowledged: u64,
     /// The most acknowledged messages that retention had dropped on a replica.
     pub dropped: u64,
 }
 
-/// Like [`audit`], and also returns the coverage if the audit passed.
-#[doc(hidden)]
-pub async fn audit_with_coverage(
+/// Audits the replicas at `urls`, and returns the coverage if the audit passed. `last_index` is the
+/// highest log index that a client saw acknowledged. The replicas may take `limit` to apply the
+/// whole log.
+pub async fn audit(
     driver: &'static dyn Driver,
     expected: Expected,
     urls: &[String],
@@ -281,7 +268,7 @@ async fn read_and_compare(
         tasks.spawn(async move {
             let mut audit = ReplicaAudit::new(&expected, replica.to_string());
             let digest = driver
-                .read_back_in(&urls, &url, &expected.rooms, index, &mut audit)
+                .read_back(&urls, &url, &expected.rooms, index, &mut audit)
                 .await;
             let digest = digest.map_err(|error| AuditError::Replica { replica, error });
             ReadOutcome::new(position, audit, digest)

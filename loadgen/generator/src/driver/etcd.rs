@@ -184,6 +184,7 @@ impl Driver for Etcd {
         &self,
         params: &'a SetUpParams,
         endpoints: &'a [Endpoint],
+        _used_rooms: u64,
     ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
         Box::pin(async move { Ok(multiplexed::populate::<EtcdConnection>(params, endpoints)) })
     }
@@ -205,6 +206,7 @@ impl Driver for Etcd {
 
     fn read_back<'a>(
         &self,
+        _cluster: &'a [String],
         url: &'a str,
         rooms: &'a [u64],
         _: u64,

@@ -115,14 +115,6 @@ impl Driver for SystemFile {
         &self,
         params: &'a SetUpParams,
         endpoints: &'a [Endpoint],
-    ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
-        self.populate_after(params, endpoints, 0)
-    }
-
-    fn populate_after<'a>(
-        &self,
-        params: &'a SetUpParams,
-        endpoints: &'a [Endpoint],
         used_rooms: u64,
     ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
         Box::pin(populate::populate(
@@ -149,16 +141,6 @@ impl Driver for SystemFile {
     }
 
     fn read_back<'a>(
-        &self,
-        url: &'a str,
-        rooms: &'a [u64],
-        index: u64,
-        sink: &'a mut dyn MessageSink,
-    ) -> BoxFuture<'a, Result<Option<String>, ReadBackError>> {
-        self.read_back_in(&[], url, rooms, index, sink)
-    }
-
-    fn read_back_in<'a>(
         &self,
         cluster: &'a [String],
         url: &'a str,

@@ -13,7 +13,6 @@ pub type Version = [u32; 3];
 
 /// The server binary of a system that is not part of Telegraft.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Package {
     /// The name of the program.
     pub program: &'static str,
@@ -113,12 +112,7 @@ pub fn find(
         Some(named) => Some(named.to_owned()),
         None => in_path(package.program),
     };
-    // `Programs` is a released struct and cannot get new fields, so a system that is added later
-    // has no `--…-bin` option.
-    let option = match system {
-        System::File(_) => "PATH".to_owned(),
-        _ => format!("--{system}-bin"),
-    };
+    let option = format!("--{system}-bin");
     Some(match binary {
         Some(binary) => check_version(system, package, durabilities, binary, option),
         None => Err(NotInstalled::Missing {

@@ -43,17 +43,14 @@ use telegraft_cluster::raft::NodeId;
 use telegraft_formats::settings::Added;
 use telegraft_formats::systems::System;
 
-#[expect(deprecated, reason = "older programs use this name")]
-pub use crate::released::Scene;
-
 /// Returns the driver of a system.
 pub fn of(system: System) -> &'static dyn Driver {
-    match system.name() {
-        "telegraft" => &telegraft::Telegraft::Cluster,
-        "null" => &telegraft::Telegraft::Null,
-        "etcd" => &etcd::Etcd,
-        "nats" => &nats::Nats,
-        _ => system.file().expect("every built-in system has a driver"),
+    match system {
+        System::Telegraft => &telegraft::Telegraft::Cluster,
+        System::Null => &telegraft::Telegraft::Null,
+        System::Etcd => &etcd::Etcd,
+        System::Nats => &nats::Nats,
+        System::File(file) => file,
     }
 }
 
@@ -90,57 +87,34 @@ pub trait Driver: Debug + Sync {
         Box::pin(async { None })
     }
 
-    /// Creates the users and rooms of a run, and a session for each client of this machine.
+    /// Creates the users and rooms of a run, and a session for each client of this machine. Earlier
+    /// runs on the cluster may have used the room ids up to `used_rooms`, which matters only to a
+    /// system whose clients choose these ids.
     fn populate<'a>(
         &self,
         params: &'a SetUpParams,
         endpoints: &'a [Endpoint],
+        used_rooms: u64,
     ) -> BoxFuture<'a, Result<Populated, SetUpError>>;
-
-    /// Like [`populate`](Self::populate), on a cluster whose earlier runs may have used the room
-    /// ids up to `used_rooms`. Only a system whose clients choose these ids must override this
-    /// method.
-    #[doc(hidden)]
-    fn populate_after<'a>(
-        &self,
-        params: &'a SetUpParams,
-        endpoints: &'a [Endpoint],
-        _used_rooms: u64,
-    ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
-        self.populate(params, endpoints)
-    }
 
     /// Asks a server how much it has applied. Returns `None` if its own copy of the messages cannot
     /// be read.
     fn applied<'a>(&self, url: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>>;
 
     /// Passes all messages of `rooms` to `sink`, as the server has them at `index` or later.
-    /// Returns the digest of its state at `index`, if it has one.
+    /// Returns the digest of its state at `index`, if it has one. If only the leader can be read,
+    /// this follows a leader change within `cluster`.
     fn read_back<'a>(
         &self,
+        cluster: &'a [String],
         url: &'a str,
         rooms: &'a [u64],
         index: u64,
         sink: &'a mut dyn MessageSink,
     ) -> BoxFuture<'a, Result<Option<String>, ReadBackError>>;
 
-    /// Like [`read_back`](Self::read_back). If only the leader can be read, this follows a leader
-    /// change within `cluster`.
-    #[doc(hidden)]
-    fn read_back_in<'a>(
-        &self,
-        _cluster: &'a [String],
-        url: &'a str,
-        rooms: &'a [u64],
-        index: u64,
-        sink: &'a mut dyn MessageSink,
-    ) -> BoxFuture<'a, Result<Option<String>, ReadBackError>> {
-        self.read_back(url, rooms, index, sink)
-    }
-
     /// Whether the replicas have Telegraft's HTTP routes for their status and for linearizable
     /// reads.
-    #[doc(hidden)]
     fn has_http_reads(&self) -> bool {
         false
     }

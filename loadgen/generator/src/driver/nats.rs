@@ -118,6 +118,7 @@ impl Driver for Nats {
         &self,
         params: &'a SetUpParams,
         endpoints: &'a [Endpoint],
+        _used_rooms: u64,
     ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
         Box::pin(async move { Ok(multiplexed::populate::<NatsConnection>(params, endpoints)) })
     }
@@ -140,6 +141,7 @@ impl Driver for Nats {
 
     fn read_back<'a>(
         &self,
+        _cluster: &'a [String],
         url: &'a str,
         rooms: &'a [u64],
         index: u64,

@@ -32,10 +32,8 @@ pub trait MessageSink: Send {
     fn no_room(&mut self, room: usize);
 
     /// Notes that the further messages come from a new leader.
-    #[doc(hidden)]
     fn leader_changed(&mut self, _replica: u64) {}
 
     /// Notes that all messages were passed, even if a later request fails.
-    #[doc(hidden)]
     fn complete(&mut self) {}
 }

@@ -4,7 +4,6 @@ use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::testbed::timer::Timer;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
@@ -138,12 +137,6 @@ impl Limits {
             operation: self.operation.saturating_add(margin),
             attempt: self.attempt.saturating_add(margin),
         }
-    }
-
-    /// Extends the limits by the largest WAN margin among the clusters that this process knows.
-    #[must_use]
-    pub fn with_distance(self) -> Limits {
-        self.extended(limit_across(Duration::ZERO))
     }
 }
 

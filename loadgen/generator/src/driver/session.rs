@@ -91,7 +91,6 @@ pub trait Session: Debug + Send + Sync {
     fn set_delay(&mut self, delay: Duration);
 
     /// Changes the time limits of later HTTP requests.
-    #[doc(hidden)]
     fn set_limits(&mut self, _limits: Limits) {}
 
     /// Sends HTTP requests with reqwest after the next call of [`move_to`](Self::move_to).
@@ -109,7 +108,6 @@ pub trait Session: Debug + Send + Sync {
     }
 
     /// Returns the routes that the sessions of a load share, if they can follow membership changes.
-    #[doc(hidden)]
     fn routes(&self) -> Option<Arc<Routes>> {
         None
     }

@@ -76,7 +76,6 @@ pub struct SetUpParams {
 
 impl SetUpParams {
     /// Returns the time limits of the set-up's requests. One that fails would end the whole run.
-    #[doc(hidden)]
     pub fn limits(&self) -> Limits {
         let left = self.deadline.saturating_duration_since(Instant::now());
         Limits {

@@ -97,7 +97,6 @@ struct Steps(#[serde(with = "super::wire::run_length")] Vec<StepCounts>);
 
 /// A generator's [`Backlog`] without its local `Instant`, so that it can be sent to another
 /// generator.
-#[doc(hidden)]
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ShardBacklog {
     clients: Option<usize>,
@@ -146,8 +145,7 @@ impl Steps {
 impl Backlog {
     /// Returns empty steps for a load that begins at `start`. Only a closed loop has a number of
     /// `clients`.
-    #[doc(hidden)]
-    pub fn for_load(start: Instant, window: Window, clients: Option<usize>) -> Self {
+    pub fn new(start: Instant, window: Window, clients: Option<usize>) -> Self {
         let step = (window.length() / STEPS as u32).max(Duration::from_micros(1));
         let warmup = window.from - start;
         let warmup_steps = MAX_WARMUP_STEPS.min(warmup.div_duration_f64(step).ceil() as usize);
@@ -162,7 +160,6 @@ impl Backlog {
     }
 
     /// Whether the load is an open loop.
-    #[doc(hidden)]
     pub fn is_open(&self) -> bool {
         self.clients.is_none()
     }
@@ -207,13 +204,11 @@ impl Backlog {
     }
 
     /// Adds the operations of another thread, which has the same window.
-    #[doc(hidden)]
     pub fn add(&mut self, other: &Backlog) {
         self.add_steps(&other.kinds);
     }
 
     /// Returns what another generator needs to add this backlog to its own.
-    #[doc(hidden)]
     pub fn into_shard(self) -> ShardBacklog {
         let Backlog { clients, kinds, .. } = self;
         ShardBacklog { clients, kinds }
@@ -221,7 +216,6 @@ impl Backlog {
 
     /// Adds the operations and the clients of another generator, which has the same warm-up and
     /// measured time.
-    #[doc(hidden)]
     pub fn add_shard(&mut self, part: &ShardBacklog) {
         self.clients = match (self.clients, part.clients) {
             (Some(own), Some(other)) => Some(own + other),
@@ -287,7 +281,6 @@ impl Backlog {
 
     /// Corrects the recorders' [`Counts::completed`] at the edges of the window, now that the whole
     /// load is known.
-    #[doc(hidden)]
     pub fn settle(&self, total: &mut ByKind, window: Window) {
         let counted: f64 = total.iter().map(|counts| counts.completed).sum();
         let cap = self.closed_loop_cap(window);
@@ -355,7 +348,6 @@ impl Backlog {
 
     /// Whether an open loop kept completing less of some kind than it offered. If its arrivals are
     /// random, a queue may grow for a while by chance.
-    #[doc(hidden)]
     pub fn has_overload(&self, window: Window, is_random: bool) -> bool {
         let is_overloaded = |kind| self.is_overloaded(kind, window, is_random);
         self.is_open() && Kind::ALL.into_iter().any(is_overloaded)

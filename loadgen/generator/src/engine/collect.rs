@@ -85,7 +85,6 @@ impl SecondMerger {
 
 /// Adds up each second of a generator's `threads`, and passes it on. Returns the sum of all
 /// seconds.
-#[doc(hidden)]
 pub async fn merge_threads(
     threads: usize,
     mut input: mpsc::Receiver<Second>,

@@ -30,7 +30,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Why the listeners cannot begin.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum ListenError {
     /// The replicas' addresses cannot be used.
     #[error(transparent)]
@@ -68,8 +67,7 @@ struct Shared {
 impl Listeners {
     /// Starts the listeners with a simulated `round_trip` to the replicas, and waits until each has
     /// its first page. A listener retries that page within `limits`.
-    #[doc(hidden)]
-    pub async fn start_with_round_trip(
+    pub async fn start(
         listening: Listening,
         world: &Arc<World>,
         driver: &dyn Driver,
@@ -130,7 +128,6 @@ impl Listeners {
     }
 
     /// Follows a change of the members.
-    #[doc(hidden)]
     pub fn follow(&self, event: &MemberEvent) {
         self.shared.routes.follow(event);
     }

@@ -16,17 +16,14 @@ pub mod growth;
 mod inbox;
 pub mod ledger;
 pub mod listeners;
-#[doc(hidden)]
 pub mod message_sizes;
 #[cfg(test)]
 mod property_tests;
 mod queue;
 mod quota;
 pub mod recorder;
-#[doc(hidden)]
 pub mod samples;
 mod set_up;
-#[doc(hidden)]
 pub mod steady;
 mod thread;
 mod wire;
@@ -38,7 +35,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use set_up::{Ids, create_population, set_up, set_up_after, set_up_with};
+pub use set_up::{Ids, create_population, set_up, set_up_with};
 use telegraft_formats::workload::Share;
 use telegraft_formats::workload::trace::RecordingPart;
 use tokio::sync::{mpsc, oneshot};
@@ -184,8 +181,7 @@ impl Threads {
     ///
     /// # Errors
     /// When a thread cannot be started.
-    #[doc(hidden)]
-    pub async fn connect_first(
+    pub async fn connect(
         clients: Vec<Client>,
         connected: usize,
         count: usize,
@@ -237,14 +233,12 @@ impl Threads {
 
     /// Lets a closed loop without a warm-up do only `count` operations. The last outcome triggers
     /// the load's [`Stop`].
-    #[doc(hidden)]
     pub fn limit_to(&mut self, count: u64) {
         self.quota = Some(Arc::new(Quota::new(count)));
     }
 
     /// Writes each measured operation to `path`. Due times count from `from`, and the first
     /// endpoint is the replica `first_replica`.
-    #[doc(hidden)]
     pub fn sample_into(
         &mut self,
         path: &Path,
@@ -281,7 +275,7 @@ impl Load {
             LoadPlan::Closed(_) => Some(clients),
             LoadPlan::Open { .. } => None,
         };
-        let backlog = Backlog::for_load(self.start, self.window, closed_loop_clients);
+        let backlog = Backlog::new(self.start, self.window, closed_loop_clients);
         let plans: Vec<LoadPlan> = match self.work {
             LoadPlan::Closed(plans) => {
                 let mut by_thread = vec![Vec::new(); count];

@@ -30,7 +30,6 @@ use super::samples::{Sample, Sampler};
 use super::wire;
 use super::writes::WARMUP_SPAN;
 pub use super::writes::Writes;
-#[doc(hidden)]
 pub use super::writes::{Gaps, OpenGap, WarmupGaps};
 use crate::driver::{Tries, Trouble};
 use crate::engine::client::Ending;

@@ -64,7 +64,6 @@ impl Drop for Sampler {
 
 /// Why a run lacks its file of samples.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum SamplesError {
     /// The file cannot be written.
     #[error("the samples are lost: cannot write {}: {}", .0.display(), .1)]

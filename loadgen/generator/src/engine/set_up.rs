@@ -18,30 +18,19 @@ const MAX_CREATORS: usize = 64;
 const MAX_UNKNOWN_OUTCOMES: usize = 3;
 
 /// The ids of all users and rooms of a run, by their numbers.
-#[doc(hidden)]
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Ids {
     users: Vec<u64>,
     rooms: Vec<u64>,
 }
 
-/// Prepares the cluster for the run, and returns this machine's clients, ready to load it.
+/// Prepares the cluster for the run, and returns this machine's clients, ready to load it. Earlier
+/// runs on the cluster may have used the room ids up to `used_rooms`.
 ///
 /// # Errors
 /// When this machine has no client, something cannot be created, or another machine has not created
 /// its users and rooms in time.
 pub async fn set_up(
-    driver: &dyn Driver,
-    params: SetUpParams,
-    endpoints: &[Endpoint],
-    checks: Checks,
-) -> Result<Vec<Client>, SetUpError> {
-    set_up_after(driver, params, endpoints, checks, 0).await
-}
-
-/// Like [`set_up`], on a cluster whose earlier runs may have used the room ids up to `used_rooms`.
-#[doc(hidden)]
-pub async fn set_up_after(
     driver: &dyn Driver,
     params: SetUpParams,
     endpoints: &[Endpoint],
@@ -54,9 +43,7 @@ pub async fn set_up_after(
             connections: params.connections,
         });
     }
-    let populated = driver
-        .populate_after(&params, endpoints, used_rooms)
-        .await?;
+    let populated = driver.populate(&params, endpoints, used_rooms).await?;
     create_clients(populated, params, checks).await
 }
 
@@ -64,7 +51,6 @@ pub async fn set_up_after(
 ///
 /// # Errors
 /// When something cannot be created.
-#[doc(hidden)]
 pub async fn create_population(
     driver: &dyn Driver,
     mut params: SetUpParams,
@@ -73,9 +59,7 @@ pub async fn create_population(
 ) -> Result<Ids, SetUpError> {
     params.share = Share::WHOLE;
     params.connections = params.connections.min(MAX_CREATORS);
-    let Populated { users, rooms, .. } = driver
-        .populate_after(&params, endpoints, used_rooms)
-        .await?;
+    let Populated { users, rooms, .. } = driver.populate(&params, endpoints, used_rooms).await?;
     Ok(Ids { users, rooms })
 }
 
@@ -83,7 +67,6 @@ pub async fn create_population(
 ///
 /// # Errors
 /// When a session cannot be opened, or a first message cannot be sent.
-#[doc(hidden)]
 pub async fn set_up_with(
     Ids { users, rooms }: Ids,
     (driver, capabilities): (&dyn Driver, Promises),
@@ -96,7 +79,7 @@ pub async fn set_up_with(
     if capabilities.has(Promise::Accounts) {
         session_params.people = Arc::new(People::from_memberships(Vec::new(), 0, 0));
     }
-    let mut populated = driver.populate(&session_params, endpoints).await?;
+    let mut populated = driver.populate(&session_params, endpoints, 0).await?;
     populated.users = users;
     populated.rooms = rooms;
     let checks = Checks::of(capabilities, params.consistency);

@@ -34,7 +34,6 @@ pub struct Writes {
 }
 
 /// The gaps in writes that begin within some time. All times are in milliseconds.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Gaps {
     /// The longest gap that also ends within that time.
@@ -45,18 +44,19 @@ pub struct Gaps {
     first_start: Option<u64>,
 }
 
-#[doc(hidden)]
+/// A gap in writes that lasts beyond the end of an interval.
 #[derive(Clone, Copy, Debug)]
 pub struct OpenGap {
+    /// When the gap began.
     pub start: u64,
     /// When the next write succeeded, if any did.
     pub end: Option<u64>,
 }
 
 /// What the end of the warm-up shows of the gaps in writes.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default)]
 pub struct WarmupGaps {
+    /// The longest gap.
     pub longest_gap_ms: u64,
     /// The time from the first recorded write to the start of the window.
     pub observed_ms: u64,
@@ -123,7 +123,6 @@ impl Writes {
     }
 
     /// Returns the first millisecond from `from` on in which a write succeeded.
-    #[doc(hidden)]
     pub fn first_success_from(&self, from: u64) -> Option<u64> {
         (from..=self.last()?)
             .find(|ms| u32::try_from(*ms).is_ok_and(|ms| self.succeeded.contains(ms)))
@@ -135,7 +134,6 @@ impl Writes {
 
     /// If writes still waited or failed after the last success, returns the millisecond of that
     /// success, or 0 if there was none. If only reads still waited, any success counts.
-    #[doc(hidden)]
     pub fn stopped_at(&self) -> Option<u64> {
         let last_success = self.last().unwrap_or(0);
         if self.waiting.last().max(self.failed.last()) >= Some(last_success) {
@@ -158,12 +156,11 @@ impl Writes {
 
     /// Returns the longest gap before the millisecond `fault`. A gap that lasts beyond the fault is
     /// cut off there.
-    #[doc(hidden)]
     pub fn longest_gap_before(&self, fault: u64) -> u64 {
         self.gaps(0, fault).longest_cut_at(fault)
     }
 
-    #[doc(hidden)]
+    /// Returns the gaps at the end of the warm-up.
     pub fn warmup(&self) -> WarmupGaps {
         let Some(warmup) = &self.warmup else {
             return WarmupGaps::default();
@@ -178,7 +175,6 @@ impl Writes {
 
     /// Finds the gaps that begin between `from` and `until`. One that is open at `from` counts from
     /// there.
-    #[doc(hidden)]
     pub fn gaps(&self, from: u64, until: u64) -> Gaps {
         let mut gaps = Gaps::default();
         if !self.has_writes() {

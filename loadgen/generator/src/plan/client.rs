@@ -37,7 +37,6 @@ impl ClientPlan {
 
     /// Returns the plan for a client of one of several machines. Each machine keeps its own reading
     /// positions, so a user who read on all of them would get every message several times.
-    #[doc(hidden)]
     pub fn of_machine(self, reader_shard: Share) -> Self {
         ClientPlan {
             reader_shard,

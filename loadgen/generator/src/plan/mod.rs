@@ -22,7 +22,6 @@ pub use client::ClientPlan;
 pub use mix::Mix;
 pub use people::People;
 pub use rate::Rate;
-pub(crate) use scenario::read_and_warn;
 pub use scenario::{Names, Replay, Scenario, ScenarioError};
 pub use timeline::{Drawn, StepSource, Timeline};
 

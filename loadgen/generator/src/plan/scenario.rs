@@ -3,14 +3,13 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use telegraft_cluster::say;
 use telegraft_formats::workload::spreadsheet::names_as_text;
 use telegraft_formats::workload::trace::{
-    SetUp, SetUpRoom, Trace, TraceError, Understood, median_send_bytes, read_selected,
+    SetUp, SetUpRoom, Trace, TraceError, median_send_bytes, read_selected,
 };
 use telegraft_formats::workload::{
     Arrival, Kind, Popularity, Spacing, Stage, Step, Targets, Think, Workload,
@@ -46,7 +45,6 @@ pub struct Replay {
     set_up: Option<Arc<SetUp>>,
 }
 
-#[doc(hidden)]
 impl Replay {
     /// Whether operations that share a coarse timestamp were spread over its interval.
     pub fn is_spread(&self) -> bool {
@@ -167,24 +165,6 @@ impl Names {
 }
 
 impl Scenario {
-    /// Draws the population of `workload` with `seed`, or takes it from the recording `trace`.
-    ///
-    /// # Errors
-    /// A distribution cannot be drawn from, or the clients would need too much memory.
-    pub fn new(
-        workload: Workload,
-        seed: u64,
-        trace: Option<Arc<Trace>>,
-    ) -> Result<Self, ScenarioError> {
-        let replay = trace.map(|trace| Replay {
-            trace,
-            span: Duration::ZERO,
-            is_spread: false,
-            set_up: None,
-        });
-        Scenario::with_replay(workload, seed, replay)
-    }
-
     /// The workload.
     pub fn workload(&self) -> &Workload {
         &self.workload
@@ -313,7 +293,6 @@ impl Scenario {
     }
 }
 
-#[doc(hidden)]
 impl Scenario {
     /// Reads the recording that a workload replays, if it has one, with its set-up. Describes how the
     /// files were interpreted.
@@ -323,7 +302,11 @@ impl Scenario {
         let Arrival::Trace { file, .. } = &workload.arrival else {
             return Ok(None);
         };
-        let (mut trace, mut interpretation) = read_and_warn(file, workload)?;
+        let send_bytes = u32::try_from(workload.message_bytes.typical()).unwrap_or(u32::MAX);
+        let (mut trace, mut interpretation) = read_selected(file, &workload.selection, send_bytes)?;
+        for warning in interpretation.warnings() {
+            say!("warning: {}: {warning}", file.display());
+        }
         let set_up = SetUp::read_for(file)?;
         if let Some(set_up) = &set_up {
             set_up.add_names_to(&mut trace);
@@ -339,8 +322,11 @@ impl Scenario {
         Ok(Some((replay, text)))
     }
 
-    /// Does the same as [`Scenario::new`], for a recording with its span and its set-up.
-    pub fn with_replay(
+    /// Draws the population of `workload` with `seed`, or takes it from the recording.
+    ///
+    /// # Errors
+    /// A distribution cannot be drawn from, or the clients would need too much memory.
+    pub fn new(
         workload: Workload,
         seed: u64,
         replay: Option<Replay>,
@@ -447,17 +433,4 @@ impl Scenario {
         let per_s = workload.arrival.peak().unwrap_or(0.0) + polls_per_s.unwrap_or(0.0);
         (per_s * interval.as_secs_f64()).ceil() as usize
     }
-}
-
-/// Reads the `file` that a workload replays, without its set-up, and prints its warnings.
-pub(crate) fn read_and_warn(
-    file: &Path,
-    workload: &Workload,
-) -> Result<(Trace, Understood), TraceError> {
-    let send_bytes = u32::try_from(workload.message_bytes.typical()).unwrap_or(u32::MAX);
-    let (trace, interpretation) = read_selected(file, &workload.selection, send_bytes)?;
-    for warning in interpretation.warnings() {
-        say!("warning: {}: {warning}", file.display());
-    }
-    Ok((trace, interpretation))
 }

@@ -222,7 +222,6 @@ impl Timeline {
     /// Ends an undivided timeline after `count` operations from `from_ns` on. `count` must be at
     /// least 1. An end time could not do this, because several operations of a recording may have
     /// the same due time.
-    #[doc(hidden)]
     pub fn at_most(mut self, count: u64, from_ns: u64) -> Self {
         let earlier = self.clone().take_while(|step| step.due_ns < from_ns);
         // Subtract the operation in `next`, which was already taken from the source.

@@ -183,7 +183,8 @@ async fn audit_with(change: impl FnOnce(&mut Replica)) -> (Verdict, usize) {
         u64::from(MESSAGES) + 5,
         CATCH_UP,
     )
-    .await;
+    .await
+    .0;
     (verdict, servers[1].requests().len())
 }
 
@@ -270,7 +271,7 @@ async fn unreachable_replicas_are_named_as_the_reason() {
     ] {
         let urls = servers.map(|server| server.url.clone());
         let driver = driver::of(System::Telegraft);
-        let verdict = audit(driver, expected(), &urls, 1, Duration::ZERO).await;
+        let verdict = audit(driver, expected(), &urls, 1, Duration::ZERO).await.0;
         let row = RunRow {
             audit: verdict.result(),
             ..RunRow::default()
@@ -298,7 +299,9 @@ async fn writes_after_the_load_are_the_reason_only_if_all_replicas_apply_them() 
     let is_still_written = async |servers: [ScriptedServer; 2]| {
         let urls = servers.each_ref().map(|server| server.url.clone());
         let driver = driver::of(System::Telegraft);
-        let verdict = audit(driver, expected(), &urls, 1, Duration::from_secs(4)).await;
+        let verdict = audit(driver, expected(), &urls, 1, Duration::from_secs(4))
+            .await
+            .0;
         assert!(matches!(verdict, Verdict::Impossible(_)), "{verdict:?}");
         let row = RunRow {
             audit: verdict.result(),
@@ -400,7 +403,9 @@ async fn audit_user_system(
     if has_local_reads {
         file.has = [Promise::LocalReads].into();
     }
-    audit(file, expected(), &urls, u64::from(MESSAGES) + 5, CATCH_UP).await
+    audit(file, expected(), &urls, u64::from(MESSAGES) + 5, CATCH_UP)
+        .await
+        .0
 }
 
 /// Changes the leader at the `nth` page, and fails that request. Without a status, its connection

@@ -76,8 +76,8 @@ fn replay_scenario(file: &Path, speed: f64) -> Scenario {
         connections: 8,
     };
     workload.polling = None;
-    let trace = Scenario::read_trace(&workload).unwrap();
-    Scenario::new(workload, SEED, trace).unwrap()
+    let (replay, _description) = Scenario::read_and_describe(&workload).unwrap().unwrap();
+    Scenario::new(workload, SEED, Some(replay)).unwrap()
 }
 
 /// A slow server delays each response by [`SLOW_DELAY`].

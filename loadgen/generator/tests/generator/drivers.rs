@@ -80,6 +80,7 @@ impl Driver for InMemorySystem {
         &self,
         params: &'a SetUpParams,
         _: &'a [Endpoint],
+        _used_rooms: u64,
     ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
         let populated = Populated {
             users: (1..=params.people.users() as u64).collect(),
@@ -102,6 +103,7 @@ impl Driver for InMemorySystem {
 
     fn read_back<'a>(
         &self,
+        _cluster: &'a [String],
         _: &'a str,
         rooms: &'a [u64],
         _: u64,
@@ -237,7 +239,7 @@ async fn prefilled(bug: Bug, checks: Checks) -> (&'static InMemorySystem, Client
         all_users: true,
         deadline: Instant::now(),
     };
-    let clients = set_up(driver, params, &[], checks).await;
+    let clients = set_up(driver, params, &[], checks, 0).await;
     (driver, clients.unwrap().remove(0))
 }
 
@@ -251,7 +253,9 @@ async fn audit_with(bug: Bug) -> Verdict {
         ledgers: vec![client.ledger],
         gapless: false,
     };
-    audit(driver, expected, &["memory".to_owned()], 0, CATCH_UP).await
+    audit(driver, expected, &["memory".to_owned()], 0, CATCH_UP)
+        .await
+        .0
 }
 
 #[tokio::test]

@@ -79,7 +79,9 @@ async fn connections_are_open_before_the_load() {
     let scenario = send_scenario(3, 100.0);
     let clients = (0..3).map(|_| client(&[&server.url], scenario.workload(), |_| {}));
     let until = Instant::now() + Duration::from_secs(60);
-    let _threads = Threads::connect(clients.collect(), 2, until).await.unwrap();
+    let _threads = Threads::connect(clients.collect(), usize::MAX, 2, until)
+        .await
+        .unwrap();
     while server.connections() < 3 {
         assert!(Instant::now() < until, "{}", server.connections());
         tokio::task::yield_now().await;

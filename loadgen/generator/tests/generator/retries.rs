@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use telegraft_cluster::client::distance;
 use telegraft_formats::workload::{Kind, ReadPage, Step, Targets};
 use telegraft_generator::driver::{Limits, Trouble};
 use telegraft_generator::engine::client::{Client, Ending};
@@ -419,17 +418,4 @@ async fn responses_that_contradict_earlier_ones_are_findings() {
         text.contains("ends with seq 1 of room 11, but a client had already seen seq 2"),
         "{text}"
     );
-}
-
-#[test]
-fn limits_grow_by_five_round_trips_of_the_farthest_known_host() {
-    let seconds = Duration::from_secs;
-    // These hosts are only recorded. No test has a real one that is as far.
-    distance::note("far.test".to_owned(), seconds(60), None);
-    distance::note("nearer.test".to_owned(), seconds(1), None);
-    let limits = |operation, attempt| Limits {
-        operation: seconds(operation),
-        attempt: seconds(attempt),
-    };
-    assert_eq!(limits(10, 2).with_distance(), limits(310, 302));
 }

@@ -64,6 +64,7 @@ async fn set_up_within(time: Duration, url: &str) -> Result<Vec<Client>, SetUpEr
         params,
         &endpoints,
         Checks::Shape,
+        0,
     )
     .await
 }

@@ -266,6 +266,9 @@ fn recordings_saved_by_spreadsheets_and_programs_are_accepted() {
                 2.776544095,Zoë,join,Café,\n";
     let expected = read(text.as_bytes()).unwrap();
     assert_eq!(expected.steps.len(), 4);
+    let windows_1252: Vec<u8> = text.chars().map(|c| u8::try_from(c).unwrap()).collect();
+    let error = read(&windows_1252).unwrap_err().to_string();
+    assert!(error.contains(":2: this line is not UTF-8"), "{error}");
     let utf16 = |text: &str| -> Vec<u8> {
         let marked = format!("\u{feff}{text}");
         marked.encode_utf16().flat_map(u16::to_le_bytes).collect()
@@ -284,10 +287,6 @@ fn recordings_saved_by_spreadsheets_and_programs_are_accepted() {
     for (how, saved) in [
         ("as Unicode text", utf16(text)),
         ("without a last line break", text.trim_end().into()),
-        (
-            "in Windows-1252",
-            text.chars().map(|c| u8::try_from(c).unwrap()).collect(),
-        ),
         ("with tabs", utf16(&german.replace(';', "\t"))),
         ("in German", format!("\u{feff}{german}").into_bytes()),
         ("with rows that were cleared", cleared.into_bytes()),
@@ -628,7 +627,7 @@ fn replay_duration_ms(times: &[&str], busiest_s: Option<u64>) -> u128 {
     };
     let workload = load_workload("chat", &overrides).unwrap();
     let (replay, _) = Scenario::read_and_describe(&workload).unwrap().unwrap();
-    Scenario::with_replay(workload, 1, Some(replay))
+    Scenario::new(workload, 1, Some(replay))
         .unwrap()
         .length()
         .unwrap()

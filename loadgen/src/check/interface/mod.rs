@@ -62,7 +62,6 @@ impl PeerLinks {
 
 /// Why a program cannot be measured.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum InterfaceError {
     /// There is no directory for the replicas' data.
     #[error("cannot make a temporary directory: {0}")]

@@ -252,7 +252,8 @@ impl Hosts {
     /// has named.
     pub(crate) fn system(&self, name: &str) -> Result<System, String> {
         let user_programs = self.programs.get().into_iter().flatten().copied();
-        let found = System::built_in()
+        let found = System::ALL
+            .into_iter()
             .chain(user_programs)
             .find(|system| system.name() == name);
         found.ok_or_else(|| format!("the command line has named no system {name:?}"))

@@ -112,7 +112,9 @@ mod tests {
 
     #[test]
     fn a_changed_slo_or_duration_no_longer_matches_the_default_suite() {
-        let default = suite::load(DEFAULT_SUITE, &Overrides::default()).unwrap();
+        let default = suite::open(DEFAULT_SUITE, &Overrides::default())
+            .unwrap()
+            .suite;
         let (runs, _) = runs_of(&default).unwrap();
         let chat = runs
             .iter()

@@ -5,7 +5,7 @@ use std::time::Duration;
 use telegraft_cluster::client::distance::margin;
 use telegraft_cluster::local::LocalError;
 use telegraft_cluster::raft::NodeId;
-use telegraft_formats::results::{ClusterLine, OrOther, ReplicaRole};
+use telegraft_formats::results::{ClusterRow, OrOther, ReplicaRole};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_generator::driver::telegraft::inspector::Inspector;
 use telegraft_generator::driver::{self, ATTEMPT_LIMIT};
@@ -70,10 +70,10 @@ pub(super) async fn move_to(
 /// Returns a note if a replica other than `id` led during the measured time, or at its end.
 pub(super) fn change_note(
     id: NodeId,
-    rows: &[ClusterLine],
+    rows: &[ClusterRow],
     last_leader: Option<NodeId>,
 ) -> Option<String> {
-    let leads = |row: &&ClusterLine| row.role == OrOther::Known(ReplicaRole::Leader);
+    let leads = |row: &&ClusterRow| row.role == OrOther::Known(ReplicaRole::Leader);
     let leaders = rows.iter().filter(leads).map(|row| row.replica);
     let other = leaders.chain(last_leader).find(|leader| *leader != id)?;
     Some(format!(

@@ -307,14 +307,14 @@ fn lengthen(
 mod tests {
     use std::collections::BTreeSet;
 
-    use telegraft_formats::suite::{Overrides, load};
+    use telegraft_formats::suite::{Overrides, open};
     use telegraft_formats::workload::Arrival;
 
     use super::*;
 
     /// Describes each workload's trials, if one configuration has a response time of 1.28 s.
     fn with_slow_writers(explicit: ExplicitOptions) -> Vec<String> {
-        let mut suite = load("default", &Overrides::default()).unwrap();
+        let mut suite = open("default", &Overrides::default()).unwrap().suite;
         let slow = Settling {
             ramp_up_time: Duration::ZERO,
             catch_up_time: Duration::ZERO,
@@ -331,7 +331,7 @@ mod tests {
             )
             .unwrap()
         );
-        let all = suite.configurations().unwrap().into_iter();
+        let all = suite.resolve().unwrap().into_iter();
         let all = all.map(|settings| {
             format!(
                 "{}: {} of {:?} + {:?}",
@@ -369,7 +369,7 @@ mod tests {
 
     #[test]
     fn no_pilot_fills_a_long_log_or_waits_for_a_load_that_never_settles() {
-        let (mut runs, _) = runs_of(&load("growth", &Overrides::default()).unwrap()).unwrap();
+        let (mut runs, _) = runs_of(&open("growth", &Overrides::default()).unwrap().suite).unwrap();
         let chosen = pilot_candidates(&runs, ExplicitOptions::default());
         let names: Vec<_> = chosen
             .iter()
@@ -388,7 +388,7 @@ mod tests {
 
     #[test]
     fn only_the_largest_clusters_get_pilots_and_none_with_a_given_warm_up() {
-        let (runs, _) = runs_of(&load("default", &Overrides::default()).unwrap()).unwrap();
+        let (runs, _) = runs_of(&open("default", &Overrides::default()).unwrap().suite).unwrap();
         let sizes = |explicit| -> Vec<usize> {
             pilot_candidates(&runs, explicit)
                 .iter()

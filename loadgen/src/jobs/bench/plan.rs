@@ -168,9 +168,7 @@ pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobErr
     });
     let proxied_configurations: Vec<_> = proxied_configurations.collect();
     let mut runs = Vec::new();
-    for (trial, settings) in interleave(&configurations, |settings| {
-        (&settings.workload, settings.trials)
-    }) {
+    for (trial, settings) in interleave(&configurations) {
         runs.push(PlannedRun {
             id: settings.run_id(trial),
             settings: settings.clone(),
@@ -335,7 +333,9 @@ replicas = [5]
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("all.toml");
         fs::write(&path, text).expect("it is written");
-        let suite = suite::load(&path.to_string_lossy(), &Overrides::default()).expect("right");
+        let suite = suite::open(&path.to_string_lossy(), &Overrides::default())
+            .expect("right")
+            .suite;
         let (runs, _) = runs_of(&suite).expect("no recording");
         let results = ResultDir::create_at(&dir.path().join("results")).expect("it is made");
         let hashed = runs.into_iter().map(|planned| {
@@ -366,13 +366,15 @@ replicas = [5]
             systems: Some(vec![System::Etcd]),
             ..Overrides::default()
         };
-        let refusal = |overrides: &Overrides| match suite::load("send-only", overrides) {
-            Ok(suite) => runs_of(&suite).map(drop).expect_err("refused").to_string(),
+        let refusal = |overrides: &Overrides| match suite::open("send-only", overrides) {
+            Ok(suite::OpenedSuite { suite, .. }) => {
+                runs_of(&suite).map(drop).expect_err("refused").to_string()
+            }
             Err(error) => error.to_string(),
         };
 
         let mut with_add = for_etcd.clone();
-        with_add.set_faults(vec![suite::parse_fault("at=1s,action=add").expect("right")]);
+        with_add.faults = vec![suite::parse_fault("at=1s,action=add").expect("right")];
         let said = refusal(&with_add);
         assert!(said.contains("etcd cannot have the fault “add”"), "{said}");
         assert!(!said.contains("write-heavy"), "{said}");
@@ -405,8 +407,9 @@ replicas = [5]
             targets: Some(Targets::Any),
             ..Overrides::default()
         };
-        let planned =
-            |overrides: &Overrides| runs_of(&suite::load("send-only", overrides).expect("right"));
+        let planned = |overrides: &Overrides| {
+            runs_of(&suite::open("send-only", overrides).expect("right").suite)
+        };
         assert!(planned(&overrides).is_ok());
         overrides.conditions.rtt = Some(Duration::from_millis(10));
         let error = planned(&overrides).expect_err("it would be unfair");

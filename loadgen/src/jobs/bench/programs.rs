@@ -107,7 +107,7 @@ fn find_programs(
     machines: &Machines,
 ) -> Result<Vec<Installed>, JobError> {
     let mut found = Vec::new();
-    for system in System::built_in() {
+    for system in System::ALL {
         let runs = plan.runs_left().filter(|run| run.settings.system == system);
         let durabilities: Vec<_> = runs.map(|run| run.settings.durability).collect();
         if durabilities.is_empty() {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use telegraft_cluster::say;
 use telegraft_formats::results::{
-    AuditResult, FailureKind, FailureRow, LaterEnvironment, Probed, Recorded, ResultDir,
+    AuditResult, Environment, FailureKind, FailureRow, LaterEnvironment, Recorded, ResultDir,
     ResultsError, RunLine, RunRow, RunVerdict,
 };
 use telegraft_formats::suite::{self, HostList, Overrides};
@@ -270,13 +270,12 @@ fn restore_connection_counts(
 /// from those of the finished runs.
 fn record_environment(
     results: &ResultDir,
-    probed: &Probed,
+    current: &Environment,
     plan: &Plan,
 ) -> Result<(), ResultsError> {
     if plan.finished.is_empty() && !results.path().join("environment.json").exists() {
-        return results.write_probed(probed);
+        return results.write_environment(current);
     }
-    let current = &probed.environment;
     let previous = results.read_environment().and_then(|first| {
         let later = results.read_later_environments()?.pop();
         Ok(later.map_or(first, |later| later.environment))

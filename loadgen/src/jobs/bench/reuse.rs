@@ -336,7 +336,7 @@ mod tests {
             trials: Some(3),
             ..Overrides::default()
         };
-        let (all, _) = runs_of(&suite::load("exam", &overrides).unwrap()).unwrap();
+        let (all, _) = runs_of(&suite::open("exam", &overrides).unwrap().suite).unwrap();
         let runs = order(all.iter().collect(), &all, Some(Duration::from_secs(1)));
         assert_eq!(runs.len(), all.len());
         let shared: Vec<_> = runs

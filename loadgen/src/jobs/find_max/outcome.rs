@@ -64,7 +64,6 @@ impl SearchResult {
 
     /// Whether a probe has filled the disk, which has interrupted the search: exit code 1. The result
     /// directory records that.
-    #[doc(hidden)]
     pub fn has_full_disk(&self) -> bool {
         self.interrupted && self.runs().iter().any(RunRow::has_full_disk)
     }

@@ -411,7 +411,7 @@ mod tests {
                 p50_us: (0..30).map(p50_us).collect(),
                 ..Collected::default()
             },
-            backlog: Backlog::for_load(window.from, window, None),
+            backlog: Backlog::new(window.from, window, None),
             totals: GeneratorTotals::default(),
             machine: None,
             cpus: None,

@@ -43,6 +43,8 @@ pub struct Job {
     pub workload: String,
     /// The options that replace parts of the workload.
     pub overrides: Overrides,
+    /// The options of the job, such as whether it writes samples.
+    pub options: JobOptions,
     /// The replicas' URLs.
     pub targets: Vec<String>,
     /// The system that the replicas run.
@@ -70,6 +72,7 @@ impl Job {
         Job {
             workload: workload.to_owned(),
             overrides: Overrides::default(),
+            options: JobOptions::default(),
             targets,
             system: System::default(),
             start_at: None,
@@ -92,6 +95,8 @@ pub struct Outcome {
     pub audit: Option<audit::Verdict>,
     /// Whether the run is valid; none if it was interrupted before the load.
     pub judgement: Option<Judgement>,
+    /// Whether the run met its SLOs.
+    pub slo: SloOutcome,
     /// Whether the run was interrupted.
     pub interrupted: bool,
     /// Lines for the terminal that the report does not have.
@@ -146,28 +151,18 @@ pub(crate) fn check_delivery_support(
 /// When the run fails. What the audit finds is not an error: the [`Outcome`] has it.
 pub async fn run(
     job: Job,
-    options: JobOptions,
     interrupt: impl Future<Output = ()> + Send,
-) -> Result<(Outcome, SloOutcome), JobError> {
+) -> Result<Outcome, JobError> {
     let stop = Stop::default();
-    stop.on(interrupt, boxed_load(job, options, stop.clone()))
-        .await
+    stop.on(interrupt, boxed_load(job, stop.clone())).await
 }
 
 /// Boxes the load, so that this crate compiles it and not each caller of [`run`].
-fn boxed_load(
-    job: Job,
-    options: JobOptions,
-    stop: Stop,
-) -> BoxFuture<'static, Result<(Outcome, SloOutcome), JobError>> {
-    Box::pin(load(job, options, stop))
+fn boxed_load(job: Job, stop: Stop) -> BoxFuture<'static, Result<Outcome, JobError>> {
+    Box::pin(load(job, stop))
 }
 
-async fn load(
-    job: Job,
-    options: JobOptions,
-    stop: Stop,
-) -> Result<(Outcome, SloOutcome), JobError> {
+async fn load(job: Job, stop: Stop) -> Result<Outcome, JobError> {
     let mut suite = single_run_suite(&job.workload, &job.overrides)?;
     let workload = suite.workloads[0].clone();
     if !workload.faults.is_empty() {
@@ -176,7 +171,7 @@ async fn load(
     check_delivery_support(&workload, job.system, job.share, suite.duration)?;
     check_record(job.record.as_deref(), [&workload])?;
     let replay = Scenario::read_and_describe(&workload)?.map(|(replay, _description)| replay);
-    let mut scenario = Scenario::with_replay(workload.clone(), suite.seed, replay)?;
+    let mut scenario = Scenario::new(workload.clone(), suite.seed, replay)?;
     let lengths = lengths(&scenario, &job.overrides, &suite)?;
     suite.warmup = lengths.warmup;
     suite.duration = lengths.duration;
@@ -227,7 +222,7 @@ async fn load(
             share: job.share,
             start_at,
             record: job.record,
-            writes_samples: options.samples,
+            writes_samples: job.options.samples,
             audits: job.audited,
             ..RunOptions::new(&suite.name, &nonce)
         },
@@ -252,8 +247,8 @@ async fn load(
         }
     }
     Replayed::from_runs([(&workload, run.scenario.replay())].into_iter()).write(&results)?;
-    results.write_suite(&suite::stored_text(&suite, &options, &nonce))?;
-    results.write_probed(&probed)?;
+    results.write_suite(&suite::stored_text(&suite, &job.options, &nonce))?;
+    results.write_environment(&probed)?;
 
     let mut progress = Progress::new(job.quiet, 0, Some(&[run.planned.lengths()]));
     progress.begin(&id, run.planned.lengths());
@@ -263,10 +258,10 @@ async fn load(
         directory: results.path().to_owned(),
         audit: None,
         judgement: None,
+        slo: SloOutcome::Passed,
         interrupted: stop.is_stopped(),
         notes: Vec::new(),
     };
-    let mut slo_outcome = SloOutcome::Passed;
     if let Some(result) = result.map_err(JobError::in_run(&id))? {
         outcome.notes.extend(result.notes);
         if result.line.has_unreachable_replica() {
@@ -293,11 +288,11 @@ async fn load(
             tolerates_stalls: false,
         };
         let is_suite = false;
-        slo_outcome = goals::judge(&results, &[configuration], is_suite, &mut outcome.notes)?;
+        outcome.slo = goals::judge(&results, &[configuration], is_suite, &mut outcome.notes)?;
         outcome.audit = Some(result.audited.audit);
         outcome.judgement = Some(result.judgement);
     }
-    Ok((outcome, slo_outcome))
+    Ok(outcome)
 }
 
 /// Says how many messages came before the measured ones. A user who gives a count does not expect

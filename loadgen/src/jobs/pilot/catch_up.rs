@@ -75,13 +75,13 @@ mod tests {
     use std::collections::BTreeMap;
 
     use telegraft_formats::settings::Setting;
-    use telegraft_formats::suite::{Overrides, load};
+    use telegraft_formats::suite::{Overrides, open};
     use telegraft_generator::plan::Scenario;
 
     use super::*;
 
     fn unlimited(workload: &str) -> RunSettings {
-        let suite = load(workload, &Overrides::default()).unwrap();
+        let suite = open(workload, &Overrides::default()).unwrap().suite;
         suite.resolve().unwrap().remove(0)
     }
 

@@ -152,8 +152,7 @@ impl Run {
             .max();
         let driver = driver::of(self.settings().system);
         let limit = CATCH_UP * self.settings().extra_settings.slowness();
-        let auditing =
-            audit::audit_with_coverage(driver, expected, urls, last_index.unwrap_or(0), limit);
+        let auditing = audit::audit(driver, expected, urls, last_index.unwrap_or(0), limit);
         tokio::select! {
             audited = auditing => audited,
             () = interrupted(&self.stop) => (Verdict::Skipped, None),

@@ -159,7 +159,7 @@ impl Run {
             Some(_) => None,
             None => clients[0].routes(),
         };
-        let threads = Threads::connect_first(clients, connected, threads, deadline).await?;
+        let threads = Threads::connect(clients, connected, threads, deadline).await?;
         Ok(Connected {
             threads,
             growth,

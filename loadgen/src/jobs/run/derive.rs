@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use telegraft_formats::results::{
-    ArrivalModel, EventRow, FaultRow, GeneratorRow, LAST_WRITE, Measurement, Measures, Operation,
+    ArrivalModel, EventKind, EventRow, FaultRow, GeneratorRow, Measurement, Measures, Operation,
     OrOther, ReadConsistency, RunLine, RunRow, SCHEMA_VERSION, utc,
 };
 use telegraft_formats::workload::{AS_NEEDED, Kind, SEEN, Targets};
@@ -375,9 +375,7 @@ fn cluster_cpu_s(run: &Run, audited: &Audited) -> Option<f64> {
     if rows.is_empty() || rows.len() < run.settings().replicas * measured.window.seconds() {
         return None;
     }
-    let seconds = rows
-        .iter()
-        .map(|row| Some(row.cpu_cores? * row.elapsed_s()?));
+    let seconds = rows.iter().map(|row| Some(row.cpu_cores? * row.elapsed_s?));
     seconds.sum()
 }
 
@@ -441,7 +439,7 @@ fn events(run: &Run, audited: &Audited) -> Vec<EventRow> {
             schema_version: SCHEMA_VERSION,
             run_id: run.planned.id.clone(),
             at_s: ms as f64 / 1e3,
-            event: LAST_WRITE.into(),
+            event: EventKind::LastWrite.into(),
             replica: 0,
             detail: String::new(),
         });

@@ -19,7 +19,6 @@ use crate::hosts::HostError;
 
 /// Why a run failed.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum RunError {
     /// Any other failure, with its message.
     #[error("{0}")]
@@ -31,14 +30,12 @@ pub enum RunError {
     #[error(transparent)]
     Start(#[from] LocalError),
     /// The program of a system file does not start, or does not answer as it should.
-    #[doc(hidden)]
     #[error(transparent)]
     Interface(#[from] InterfaceError),
     /// The user ended the job before it had a result directory.
     #[error("interrupted before the load began")]
     Interrupted,
     /// Responses in a pilot run broke a consistency guarantee.
-    #[doc(hidden)]
     #[error(
         "the pilot run got wrong responses, {} in total:\n  {}\nNothing was measured. To measure without pilot runs, give --warmup.",
         .0.count(),
@@ -46,18 +43,15 @@ pub enum RunError {
     )]
     WrongInPilot(Findings),
     /// The preheat of a cluster broke a consistency guarantee, and the run after it has no results.
-    #[doc(hidden)]
     #[error("the cluster's warm-up load got wrong responses, {} in total:\n  {}", .0.count(), .0.examples().join("\n  "))]
     WrongInPreheat(Findings),
     /// Clients got wrong responses, and then the run failed.
-    #[doc(hidden)]
     #[error("the load got wrong responses, {} in total:\n  {}\nThen the run failed: {}", .0.count(), .0.examples().join("\n  "), .1)]
     WrongBeforeFailure(Findings, Box<RunError>),
     /// A fault could not be carried out.
     #[error(transparent)]
     Fault(#[from] FaultError),
     /// A remote generator failed, or is lost.
-    #[doc(hidden)]
     #[error(transparent)]
     Generator(#[from] HostError),
     /// The replicas did not talk through the proxies that were to delay them.
@@ -96,7 +90,6 @@ pub enum RunError {
     #[error(transparent)]
     SetUp(#[from] SetUpError),
     /// The listeners could not begin.
-    #[doc(hidden)]
     #[error(transparent)]
     Listen(#[from] ListenError),
     /// The generator failed.

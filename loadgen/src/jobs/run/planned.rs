@@ -62,7 +62,7 @@ impl PlannedRun {
     /// Draws the run's population, or takes it from the recording.
     pub(crate) fn scenario(&self) -> Result<Scenario, ScenarioError> {
         let workload = self.settings.workload.clone();
-        Scenario::with_replay(workload, self.seed, self.replay.clone())
+        Scenario::new(workload, self.seed, self.replay.clone())
     }
 
     pub(crate) fn lengths(&self) -> RunDurations {

@@ -9,7 +9,7 @@ use telegraft_generator::driver::{self, Endpoint, SetUpError, SetUpParams};
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::listeners::Listeners;
 use telegraft_generator::engine::world::Checks;
-use telegraft_generator::engine::{Ids, create_population, set_up_after, set_up_with};
+use telegraft_generator::engine::{Ids, create_population, set_up, set_up_with};
 use tokio::time::Instant;
 
 use super::{Connected, Run, RunError, acknowledged, as_closed_loop};
@@ -97,7 +97,7 @@ impl Run {
             .map_or(0, |shared_cluster| shared_cluster.used_rooms);
         if self.remote_generators().is_empty() {
             let checks = Checks::of(system.promises(), params.consistency);
-            return Ok(set_up_after(driver, params, endpoints, checks, used_rooms).await?);
+            return Ok(set_up(driver, params, endpoints, checks, used_rooms).await?);
         }
         let ids = create_population(driver, params, endpoints, used_rooms).await?;
         let (local, remote) = tokio::join!(
@@ -167,7 +167,7 @@ impl Run {
         let driver = driver::of(self.settings().system);
         let endpoints = &self.cluster.endpoints;
         let round_trip = self.client_round_trip();
-        let starting = Listeners::start_with_round_trip(
+        let starting = Listeners::start(
             listening,
             client.world(),
             driver,

@@ -45,7 +45,7 @@ impl Run {
     pub(crate) fn without_listeners(&self, mut workload: Workload) -> Result<Run, ScenarioError> {
         workload.listening = None;
         Ok(Run {
-            scenario: Scenario::with_replay(workload, self.planned.seed, None)?,
+            scenario: Scenario::new(workload, self.planned.seed, None)?,
             ..self.clone()
         })
     }

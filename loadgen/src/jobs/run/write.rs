@@ -26,7 +26,7 @@ pub(super) fn write(run: &Run, audited: &Audited, derived: &Derived) -> Result<(
     results.append_if_any(&facts.elections)?;
     results.append_if_any(&derived.generators)?;
     results.append_intervals(&measured.collected.rows)?;
-    results.append_cluster_lines(&facts.scraped.cluster)?;
+    results.append_cluster(&facts.scraped.cluster)?;
     results.append_stages(&facts.scraped.stages)?;
     results.append_if_any(&facts.scraped.refusals)?;
     if let Some(injected) = &facts.injected {
@@ -35,5 +35,5 @@ pub(super) fn write(run: &Run, audited: &Audited, derived: &Derived) -> Result<(
     results.append_if_any(&derived.faults)?;
     results.append_events(&derived.events)?;
     // `runs.csv` comes last: if a run has its lines there, it has all other results too.
-    results.append_lines(&derived.lines)
+    results.append_run(&derived.lines)
 }

@@ -149,7 +149,6 @@ pub struct StressResult {
 
 impl StressResult {
     /// Returns the words with which the summary begins.
-    #[doc(hidden)]
     pub fn outcome(&self) -> &'static str {
         summary::outcome(self.verdict.judgement, self.verdict.check.has_checked())
     }

@@ -118,7 +118,7 @@ pub(super) fn write(
     let lines: Vec<_> = rows
         .map(|row| RunLine::new(row, facts.plan.job.extra_settings.clone()).with(measures.clone()))
         .collect();
-    results.append_lines(&lines)
+    results.append_run(&lines)
 }
 
 impl RunFacts<'_> {

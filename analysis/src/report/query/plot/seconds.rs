@@ -1,6 +1,6 @@
 //! Converts the seconds and the events of a run for a plot over time.
 
-use telegraft_formats::results::{EventKind, EventRow, LAST_WRITE};
+use telegraft_formats::results::{EventKind, EventRow};
 use telegraft_formats::workload::FaultTarget;
 
 use crate::input::faults::RunFault;
@@ -119,7 +119,7 @@ pub(crate) fn marks(run: &Run) -> Vec<Mark> {
             }
             last_checkpoint_s = event.at_s;
             (event.event.to_string(), None)
-        } else if event.event.as_str() == LAST_WRITE {
+        } else if event.event == EventKind::LastWrite {
             continue;
         } else {
             (event_label(event), Some(short_event_label(event)))

@@ -12,7 +12,8 @@ use hdrhistogram::serialization::{DeserializeError, Deserializer};
 
 use super::line::{HlogLineError, Interval, Line};
 use super::{Hlog, HlogInterval, HlogRest, VERSION};
-use crate::csv_reader::{Cause, decoded};
+use crate::csv_reader::Cause;
+use crate::encoding::decoder;
 use crate::results::error::{Problem, Reason, ResultsError};
 
 /// A year in nanoseconds. A timestamp more than a year before the `StartTime` is taken as relative
@@ -118,7 +119,7 @@ impl Hlog {
         mut each: impl FnMut(HlogInterval),
     ) -> Result<HlogRest, ResultsError> {
         let mut text = Vec::new();
-        let read = File::open(path).and_then(|file| decoded(file).read_to_end(&mut text));
+        let read = File::open(path).and_then(|file| decoder(file).read_to_end(&mut text));
         read.map_err(|error| match error.kind() {
             ErrorKind::NotFound => ResultsError::unreadable(name, None, "there is no such file"),
             _ => ResultsError::io("read", path)(error),

@@ -1,12 +1,6 @@
 //! `cluster.csv`: each replica's state and metrics for each second of a run.
 
-use std::fmt;
-use std::ops::{Deref, DerefMut};
-use std::sync::LazyLock;
-
-use serde::de::value::SeqAccessDeserializer;
-use serde::de::{SeqAccess, Visitor};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 use crate::results::keywords::{OrOther, ReplicaRole};
 use crate::results::sanity::{MAX_PLAUSIBLE_CORES, SanityCheck};
@@ -80,6 +74,15 @@ pub struct ClusterRow {
     /// leader has it.
     #[serde(default)]
     pub heartbeat_p99_us: Option<u64>,
+    /// Raft messages that the replica sent per second, including lost ones.
+    #[serde(default)]
+    pub raft_messages_per_s: Option<f64>,
+    /// The time between the two responses that the row's rates come from, in seconds.
+    #[serde(default)]
+    pub elapsed_s: Option<f64>,
+    /// How often the consensus actor woke up per second.
+    #[serde(default)]
+    pub wake_ups_per_s: Option<f64>,
 }
 
 impl Row for ClusterRow {
@@ -93,126 +96,13 @@ impl Row for ClusterRow {
         check_finite("log_bytes_per_s", self.log_bytes_per_s)?;
         check_finite("batch_mean", self.batch_mean)?;
         check_finite("refusals_per_s", self.refusals_per_s)?;
-        check_finite("fdatasyncs_per_s", self.fdatasyncs_per_s)
-    }
-
-    fn sanity_checks(&self) -> Vec<SanityCheck> {
-        vec![SanityCheck::Likely("cpu_cores", MAX_PLAUSIBLE_CORES)]
-    }
-}
-
-/// A whole line of `cluster.csv`: a [`ClusterRow`], and the later columns that it has no fields
-/// for.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
-pub struct ClusterLine {
-    row: ClusterRow,
-    raft_messages_per_s: Option<f64>,
-    elapsed_s: Option<f64>,
-    wake_ups_per_s: Option<f64>,
-}
-
-impl ClusterLine {
-    /// Returns the line of a replica that sent Raft messages at this rate.
-    pub fn new(row: ClusterRow, raft_messages_per_s: Option<f64>) -> Self {
-        ClusterLine {
-            row,
-            raft_messages_per_s,
-            elapsed_s: None,
-            wake_ups_per_s: None,
-        }
-    }
-
-    /// Sets [`elapsed_s`](Self::elapsed_s).
-    #[must_use]
-    pub fn with_elapsed_s(self, elapsed_s: Option<f64>) -> Self {
-        ClusterLine { elapsed_s, ..self }
-    }
-
-    /// Sets [`wake_ups_per_s`](Self::wake_ups_per_s).
-    #[must_use]
-    pub fn with_wake_ups_per_s(self, wake_ups_per_s: Option<f64>) -> Self {
-        ClusterLine {
-            wake_ups_per_s,
-            ..self
-        }
-    }
-
-    /// Returns the time between the two responses that the line's rates come from, in seconds.
-    pub fn elapsed_s(&self) -> Option<f64> {
-        self.elapsed_s
-    }
-
-    /// Returns how often the consensus actor woke up per second.
-    pub fn wake_ups_per_s(&self) -> Option<f64> {
-        self.wake_ups_per_s
-    }
-
-    /// Returns the Raft messages that the replica sent per second, including lost ones.
-    pub fn raft_messages_per_s(&self) -> Option<f64> {
-        self.raft_messages_per_s
-    }
-}
-
-impl Deref for ClusterLine {
-    type Target = ClusterRow;
-
-    fn deref(&self) -> &ClusterRow {
-        &self.row
-    }
-}
-
-impl DerefMut for ClusterLine {
-    fn deref_mut(&mut self) -> &mut ClusterRow {
-        &mut self.row
-    }
-}
-
-impl Row for ClusterLine {
-    const FILE: &'static str = ClusterRow::FILE;
-    const ADDED_FROM: Option<&'static str> = ClusterRow::ADDED_FROM;
-
-    fn columns() -> &'static [&'static str] {
-        const LATER: [&str; 3] = ["raft_messages_per_s", "elapsed_s", "wake_ups_per_s"];
-        static COLUMNS: LazyLock<Vec<&str>> =
-            LazyLock::new(|| [ClusterRow::columns(), &LATER].concat());
-        &COLUMNS
-    }
-
-    fn check(&self) -> Result<(), BadValue> {
-        self.row.check()?;
+        check_finite("fdatasyncs_per_s", self.fdatasyncs_per_s)?;
         check_finite("raft_messages_per_s", self.raft_messages_per_s)?;
         check_finite("elapsed_s", self.elapsed_s)?;
         check_finite("wake_ups_per_s", self.wake_ups_per_s)
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {
-        self.row.sanity_checks()
-    }
-}
-
-impl<'de> Deserialize<'de> for ClusterLine {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_seq(ClusterLineVisitor)
-    }
-}
-
-/// Reads the cells of a line in the order of its columns.
-struct ClusterLineVisitor;
-
-impl<'de> Visitor<'de> for ClusterLineVisitor {
-    type Value = ClusterLine;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the cells of a line")
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut cells: A) -> Result<ClusterLine, A::Error> {
-        let row = ClusterRow::deserialize(SeqAccessDeserializer::new(&mut cells))?;
-        Ok(ClusterLine {
-            row,
-            raft_messages_per_s: cells.next_element()?.flatten(),
-            elapsed_s: cells.next_element()?.flatten(),
-            wake_ups_per_s: cells.next_element()?.flatten(),
-        })
+        vec![SanityCheck::Likely("cpu_cores", MAX_PLAUSIBLE_CORES)]
     }
 }

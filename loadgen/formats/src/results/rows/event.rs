@@ -6,10 +6,6 @@ use crate::results::keywords::{EventKind, OrOther};
 use crate::results::sanity::{MAX_PLAUSIBLE_INTEGER, SanityCheck};
 use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 
-/// The event after which no write of the run succeeded, although clients tried. `failover_ms` is
-/// then a lower bound.
-pub const LAST_WRITE: &str = "last-write";
-
 /// One row of `events.csv`: something that happened to a replica during a run. The rows of a run
 /// are in the order of time.
 ///

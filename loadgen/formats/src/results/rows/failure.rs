@@ -10,19 +10,21 @@ use crate::workload::text::excerpt;
 
 /// One row of `failures.csv`: an attempt at a run that has no rows in `runs.csv`. A resume never
 /// removes it.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailureRow {
     schema_version: u32,
+    /// The run's name.
     pub run_id: String,
+    /// The system's name.
     pub system: String,
     recorded_at: String,
+    /// How the attempt failed.
     pub kind: FailureKind,
+    /// The error or the violation, as a text for the user.
     pub reason: String,
 }
 
 /// How an attempt failed.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase", try_from = "String")]
 pub enum FailureKind {

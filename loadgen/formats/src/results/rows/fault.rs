@@ -12,7 +12,6 @@ const OUTAGE_FACTOR: f64 = 2.0;
 
 /// One row of `faults.csv`: one fault. Times count from the start of the measured time. The rows of
 /// a run are in the order in which the faults began.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FaultRow {
     /// [`SCHEMA_VERSION`](crate::results::SCHEMA_VERSION).

@@ -8,7 +8,6 @@ use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 
 /// One row of `generators.csv`: all operations of one generator in a run that several generators
 /// shared.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct GeneratorRow {
     /// [`SCHEMA_VERSION`](crate::results::SCHEMA_VERSION).

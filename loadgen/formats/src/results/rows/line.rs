@@ -7,12 +7,11 @@ use std::ops::{Deref, DerefMut};
 use std::sync::LazyLock;
 
 use serde::de::value::SeqAccessDeserializer;
-use serde::de::{Error as _, SeqAccess, Visitor};
+use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::column::{Column, EXTRA_COLUMNS};
 use super::{Measurement, Measures, RunRow};
-use crate::csv_reader::USE_ORIGINAL;
 use crate::places::Places;
 use crate::results::sanity::{SLACK, SanityCheck};
 use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
@@ -61,21 +60,18 @@ impl RunLine {
     }
 
     /// Sets the value of a [derived](Setting::is_derived) setting.
-    #[doc(hidden)]
     pub fn set_derived(&mut self, setting: Setting, value: String) {
         assert!(setting.is_derived(), "{setting:?} has a column");
         self.derived.insert(setting, value);
     }
 
     /// Sets the words that readers see in place of the value of [`Setting::Fault`].
-    #[doc(hidden)]
     pub fn set_fault_label(&mut self, label: String) {
         self.fault_label = Some(label);
     }
 
     /// Returns the words that readers see in place of a setting's value, if they differ from it.
     /// The value itself is a key in users' documents, and cannot be reworded.
-    #[doc(hidden)]
     pub fn label_of(&self, setting: Setting) -> Option<&str> {
         match setting {
             Setting::Fault => self.fault_label.as_deref(),
@@ -89,13 +85,11 @@ impl RunLine {
     }
 
     /// Returns the run's geographic placement, if it has one that this version understands.
-    #[doc(hidden)]
     pub fn places(&self) -> Option<Places> {
         Places::of(&self.added, self.replicas).ok()?
     }
 
     /// Returns the CPU limit per replica from `--cpus`; none without a limit.
-    #[doc(hidden)]
     pub fn cpus(&self) -> Option<f64> {
         self.added.cpus()
     }
@@ -142,10 +136,16 @@ impl Row for RunLine {
     }
 
     fn check(&self) -> Result<(), BadValue> {
-        for (column, text) in self.added_cells() {
-            if let Some(text) = text {
-                check_plain_name(column, text)?;
+        for setting in Added::settings() {
+            let Some(text) = self.added.text(setting) else {
+                continue;
+            };
+            if text.len() >= CELL_CHARS && self.added.value(setting).is_none() {
+                return Err(BadValue::CutOff {
+                    column: setting.key(),
+                });
             }
+            check_plain_name(setting.key(), text)?;
         }
         for (column, value) in self.measures.cells() {
             check_finite(column, value)?;
@@ -201,12 +201,6 @@ impl<'de> Visitor<'de> for RunLineVisitor {
                     let Some(Some(text)) = cells.next_element::<Option<String>>()? else {
                         continue;
                     };
-                    if text.len() >= CELL_CHARS && setting.definition().kind.parse(&text).is_err() {
-                        return Err(A::Error::custom(format!(
-                            "column {}: the text is cut off, as spreadsheets do with long cells: {USE_ORIGINAL}",
-                            setting.key()
-                        )));
-                    }
                     line.added
                         .set(setting, restore_decimal_point(setting, text));
                 }
@@ -223,7 +217,7 @@ fn restore_decimal_point(setting: Setting, text: String) -> String {
         return text;
     }
     match setting.definition().kind.parse(&text.replace(',', ".")) {
-        Ok(value @ (Value::Cpus(_) | Value::Rate(_))) => value.to_string(),
+        Ok(value @ (Value::Cpus(_) | Value::Rate(_) | Value::Share(_))) => value.to_string(),
         _ => text,
     }
 }

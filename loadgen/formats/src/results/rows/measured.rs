@@ -8,9 +8,7 @@ use std::collections::BTreeMap;
 use strum::VariantArray;
 
 /// A measured column. A new one goes to the end.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
-#[non_exhaustive]
 pub enum Measurement {
     /// The peak number of busy connections in an open loop.
     ConnectionsUsed,
@@ -131,13 +129,11 @@ pub struct Measures(BTreeMap<Measurement, f64>);
 
 impl Measures {
     /// Returns a value.
-    #[doc(hidden)]
     pub fn value(&self, measurement: Measurement) -> Option<f64> {
         self.0.get(&measurement).copied()
     }
 
     /// Sets a value, if it was measured.
-    #[doc(hidden)]
     pub fn record(&mut self, measurement: Measurement, value: Option<f64>) {
         if let Some(value) = value {
             self.0.insert(measurement, value);

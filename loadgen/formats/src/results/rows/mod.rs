@@ -20,9 +20,9 @@ mod stage;
 mod steadiness;
 mod tenths;
 
-pub use cluster::{ClusterLine, ClusterRow};
+pub use cluster::ClusterRow;
 pub use election::{ELECTION, ElectionRow, FIRST_WRITE};
-pub use event::{EventRow, LAST_WRITE};
+pub use event::EventRow;
 pub use failure::{FailureKind, FailureRow};
 pub use fault::FaultRow;
 pub use generator::GeneratorRow;

@@ -6,7 +6,6 @@ use crate::results::keywords::{OrOther, ReplicaRole};
 use crate::results::table::{BadValue, Row, check_plain_name};
 
 /// One row of `positions.csv`: one replica's response to a status poll.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PositionRow {
     /// [`SCHEMA_VERSION`](crate::results::SCHEMA_VERSION).

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 use crate::results::table::{BadValue, Row, check_plain_name};
 
 /// One row of `refusals.csv`: the requests that one replica refused for one reason during a run.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefusalRow {
     /// [`SCHEMA_VERSION`](crate::results::SCHEMA_VERSION).

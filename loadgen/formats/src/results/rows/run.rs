@@ -211,7 +211,6 @@ impl RunRow {
     }
 }
 
-#[doc(hidden)]
 impl RunRow {
     /// Returns the number of operations completed in the measured time, rounded to remove
     /// floating-point error.
@@ -241,19 +240,16 @@ impl RunRow {
     }
 
     /// Whether the audit was not possible because the log kept growing after the load.
-    #[doc(hidden)]
     pub fn has_writes_after_load(&self) -> bool {
         self.audit.as_str().contains(AuditResult::STILL_WRITING)
     }
 
     /// Whether the audit was not possible because replacements left no quorum.
-    #[doc(hidden)]
     pub fn has_lost_quorum_for_good(&self) -> bool {
         self.audit.as_str().contains(AuditResult::NO_QUORUM)
     }
 
     /// Whether a replica's disk was full during the run. Its writes then failed, whatever the load.
-    #[doc(hidden)]
     pub fn has_full_disk(&self) -> bool {
         self.steady.as_str().contains(SteadyResult::FULL_DISK)
     }

@@ -4,9 +4,7 @@ use super::{Measurement, Measures};
 
 /// The load generator's verdict on a run's steady state, with its code in the file. Among shards,
 /// the highest code wins.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Steadiness {
     /// The run passed the test.
     Steady = 0,

@@ -38,7 +38,6 @@ pub(in crate::suite) fn check_compatible(faults: &[Fault]) -> Result<(), &'stati
 ///
 /// # Errors
 /// The text is not a list of keys and values, or a file could not have this fault.
-#[doc(hidden)]
 pub fn parse_fault(text: &str) -> Result<Fault, SuiteError> {
     let mut keys = DeTable::new();
     for pair in text.split(',') {

@@ -23,7 +23,6 @@ use crate::workload::Step;
     VariantNames,
 )]
 #[strum(serialize_all = "lowercase", ascii_case_insensitive)]
-#[non_exhaustive]
 pub enum DateOrder {
     /// Day, month, year, as in `31.12.25`.
     Dmy,

@@ -54,7 +54,6 @@ pub use date_order::DateOrder;
 pub use error::{RecordError, TraceError};
 pub use record::{Recording, RecordingPart, RecordingSummary};
 pub use selection::{Columns, ColumnsError, Meaning, Selection};
-#[doc(hidden)]
 pub use set_up::{SetUp, SetUpRoom};
 pub use understood::Understood;
 

@@ -3,7 +3,7 @@
 use std::io::Read as _;
 
 use super::local_time;
-use crate::csv_reader;
+use crate::encoding::decoder;
 
 /// How many bytes at the start of a file show its format.
 pub(crate) const START_BYTES: u64 = 512;
@@ -49,7 +49,7 @@ impl OtherFormat {
     /// begin in the same way, so call this only for a file in which no table was found.
     pub(super) fn of_text(start: &[u8]) -> Option<OtherFormat> {
         let mut text = Vec::new();
-        csv_reader::decoded(start).read_to_end(&mut text).ok()?;
+        decoder(start).read_to_end(&mut text).ok()?;
         let text = String::from_utf8_lossy(&text);
         let text = text.trim_start();
         let after = |bracket| text.strip_prefix(bracket).map(str::trim_start);

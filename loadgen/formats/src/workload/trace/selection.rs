@@ -12,7 +12,6 @@ use super::DateOrder;
 /// The columns and the window of a file to replay. The default is the whole file, with the default
 /// column names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Selection {
     /// The columns that do not have their default names.
     pub columns: Columns,
@@ -61,15 +60,14 @@ pub enum Meaning {
 /// that no column has this meaning. The struct also holds the order of day, month and year, if the
 /// user gave one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Columns {
+    /// The name of the column for each meaning.
     // ⚠ A run's `config_hash` covers this serialized form. Without a date order, the form is the
     // map of names alone.
     #[serde(flatten)]
-    #[doc(hidden)]
     pub names: BTreeMap<Meaning, String>,
+    /// The order of day, month and year.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub date_order: Option<DateOrder>,
 }
 
@@ -97,7 +95,6 @@ impl Columns {
 
 /// The error for a text that is not a valid choice of columns.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum ColumnsError {
     /// A part of the text has no `=`.
     #[error("{0:?} is not MEANING=NAME: write time=created,room=room_id")]

@@ -151,14 +151,12 @@ impl Understood {
 
     /// Returns the interval over which operations with the same time are spread, if any are. Times
     /// in the column `offset` stay exact.
-    #[doc(hidden)]
     pub fn spread_over(&self) -> Option<Duration> {
         let is_exact = self.layout.position(Meaning::Offset).is_some();
         (self.tied_unit().is_some() && !is_exact).then_some(self.resolution)
     }
 
     /// Records the state in which the replay begins.
-    #[doc(hidden)]
     pub fn record_set_up(&mut self, set_up: Option<&SetUp>) {
         self.contents.push(match set_up {
             Some(set_up) => set_up.describe(),

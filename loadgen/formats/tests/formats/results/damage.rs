@@ -111,10 +111,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
     // The previous row has a line break in a quoted field.
     assert_eq!(
         problems,
-        [format!(
-            "runs.csv:4: it has 2 fields, but the header has {}",
-            RunLine::columns().len()
-        )]
+        ["runs.csv:4: this line is not UTF-8: save the file as UTF-8"]
     );
 }
 
@@ -122,9 +119,9 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
 fn stages_and_events_with_impossible_values_are_left_out() {
     let root = tempfile::tempdir().unwrap();
     let dir = new_dir(root.path());
-    let error = dir.read_stages().unwrap_err().to_string();
+    let error = dir.read_rows::<StageRow>().unwrap_err().to_string();
     assert_eq!(error, "stages.csv: there is no such file");
-    let error = dir.read_events().unwrap_err().to_string();
+    let error = dir.read_rows::<EventRow>().unwrap_err().to_string();
     assert_eq!(error, "events.csv: there is no such file");
 
     let write_csv = |name: &str, columns: &[&str], rows: &[&str]| {
@@ -145,7 +142,7 @@ fn stages_and_events_with_impossible_values_are_left_out() {
             "1,a-1,second,queue,3,,3,4,5",
         ],
     );
-    let read = dir.read_stages().unwrap();
+    let read = dir.read_rows::<StageRow>().unwrap();
     let valid_lines: Vec<u64> = read.rows.iter().map(|(line, _)| *line).collect();
     assert_eq!(valid_lines, [2, 8]);
     let messages: Vec<String> = read.problems.iter().map(ToString::to_string).collect();
@@ -174,7 +171,7 @@ fn stages_and_events_with_impossible_values_are_left_out() {
             "1,a-1,2.5,kill,,",
         ],
     );
-    let read = dir.read_events().unwrap();
+    let read = dir.read_rows::<EventRow>().unwrap();
     assert_eq!(
         read.rows,
         [(2, event_row("a-1", 2.5, "kill", "the leader, twice"))]
@@ -218,7 +215,7 @@ fn line_numbers_are_right_with_any_line_break() {
     }
 
     // Rows can still be appended.
-    let bytes = [RunRow::columns().join(",").as_bytes(), b"\r\n"].concat();
+    let bytes = [RunLine::columns().join(",").as_bytes(), b"\r\n"].concat();
     fs::write(&path, bytes).unwrap();
     dir.append_run(&rows[..1]).unwrap();
     assert_eq!(read(&dir), (vec![(2, rows[0].clone())], vec![]));

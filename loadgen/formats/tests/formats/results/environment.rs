@@ -15,7 +15,7 @@ fn the_environment_is_probed_and_comes_back_as_it_was_written() {
         rustc: "rustc 1.93.0".to_owned(),
         profile: "debug".to_owned(),
     };
-    let environment = Environment::probe(data.path(), &build).unwrap();
+    let environment = Environment::probe(data.path(), &build, None).unwrap();
     assert_eq!(fs::read_dir(data.path()).unwrap().count(), 0, "left behind");
     assert!(environment.cpus >= 1);
     assert!(environment.memory_bytes > 1 << 20);
@@ -40,7 +40,7 @@ fn the_environment_is_probed_and_comes_back_as_it_was_written() {
     assert_eq!(dir.read_suite().unwrap(), "name = \"default\"\n");
 
     let absent = data.path().join("absent");
-    assert!(Environment::probe(&absent, &build).is_err());
+    assert!(Environment::probe(&absent, &build, None).is_err());
 }
 
 /// The probed file system has the type that `/proc/self/mounts` lists.
@@ -64,7 +64,9 @@ fn the_file_system_type_is_detected() {
         rustc: String::new(),
         profile: String::new(),
     };
-    let found = Environment::probe(data.path(), &build).unwrap().file_system;
+    let found = Environment::probe(data.path(), &build, None)
+        .unwrap()
+        .file_system;
     if ["ext4", "xfs", "btrfs", "f2fs", "tmpfs", "overlay"].contains(&kind) {
         assert_eq!(found, kind);
     } else {

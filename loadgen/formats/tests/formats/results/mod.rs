@@ -160,6 +160,9 @@ fn cluster_row(second: u32, role: &str) -> ClusterRow {
         batch_mean: is_reachable.then_some(1.5),
         refusals_per_s: None,
         heartbeat_p99_us: value,
+        raft_messages_per_s: None,
+        elapsed_s: Some(1.0),
+        wake_ups_per_s: Some(250.0),
     }
 }
 
@@ -198,4 +201,14 @@ fn read(dir: &ResultDir) -> (Vec<(u64, RunRow)>, Vec<String>) {
     let read = dir.read_runs().unwrap();
     let problems = read.problems.iter().map(ToString::to_string).collect();
     (read.rows, problems)
+}
+
+/// Removes the last `count` columns of a file without quotes.
+fn without_last_columns(text: &str, count: usize) -> String {
+    text.lines()
+        .map(|line| {
+            let fields: Vec<&str> = line.split(',').collect();
+            fields[..fields.len() - count].join(",") + "\n"
+        })
+        .collect()
 }

@@ -1,6 +1,6 @@
 //! Rows come back as they were written, in the documented columns.
 
-use telegraft_formats::results::{ClusterLine, Recorded};
+use telegraft_formats::results::Recorded;
 
 use super::*;
 
@@ -40,19 +40,19 @@ fn rows_come_back_as_they_were_written() {
 
     let intervals = [interval_row(0), interval_row(1)];
     dir.append_intervals(&intervals).unwrap();
-    let read = dir.read_intervals().unwrap();
+    let read = dir.read_rows::<IntervalRow>().unwrap();
     let read: Vec<IntervalRow> = read.rows.into_iter().map(|(_, row)| row).collect();
     assert_eq!(read, intervals);
 
     let cluster = [cluster_row(0, "leader"), cluster_row(0, "unreachable")];
     dir.append_cluster(&cluster).unwrap();
-    let read = dir.read_cluster().unwrap();
+    let read = dir.read_rows::<ClusterRow>().unwrap();
     let read: Vec<ClusterRow> = read.rows.into_iter().map(|(_, row)| row).collect();
     assert_eq!(read, cluster);
 
     let stages = [stage_row("a-1", "commit", 7), stage_row("a-1", "apply", 0)];
     dir.append_stages(&stages).unwrap();
-    let read = dir.read_stages().unwrap();
+    let read = dir.read_rows::<StageRow>().unwrap();
     let read: Vec<StageRow> = read.rows.into_iter().map(|(_, row)| row).collect();
     assert_eq!(read, stages);
 
@@ -63,7 +63,7 @@ fn rows_come_back_as_they_were_written() {
     ];
     dir.append_events(&events[..1]).unwrap();
     dir.append_events(&events[1..]).unwrap();
-    let read = dir.read_events().unwrap();
+    let read = dir.read_rows::<EventRow>().unwrap();
     let read: Vec<EventRow> = read.rows.into_iter().map(|(_, row)| row).collect();
     assert_eq!(read, events);
 }
@@ -147,10 +147,15 @@ fn the_columns_are_the_documented_ones() {
 fn a_resume_adds_the_raft_messages_per_s_column_and_keeps_its_values() {
     let root = tempfile::tempdir().unwrap();
     let dir = new_dir(root.path());
-    let row = cluster_row(3, "leader");
-    let old_header = ClusterRow::columns().join(",") + "\n";
-    fs::write(dir.path().join("cluster.csv"), old_header).unwrap();
+    let row = ClusterRow {
+        elapsed_s: None,
+        wake_ups_per_s: None,
+        ..cluster_row(3, "leader")
+    };
     dir.append_cluster(std::slice::from_ref(&row)).unwrap();
+    let path = dir.path().join("cluster.csv");
+    let text = fs::read_to_string(&path).unwrap();
+    fs::write(&path, without_last_columns(&text, 3)).unwrap();
     dir.append_run(&[run_row(&row.run_id, "all")]).unwrap();
     let planned = [row.run_id.clone()].into();
     let resume = || {
@@ -161,10 +166,13 @@ fn a_resume_adds_the_raft_messages_per_s_column_and_keeps_its_values() {
     };
 
     assert!(resume().is_some());
-    let lines = [None, Some(12.5)].map(|rate| ClusterLine::new(row.clone(), rate));
-    dir.append_cluster_lines(&lines[1..]).unwrap();
+    let lines = [None, Some(12.5)].map(|rate| ClusterRow {
+        raft_messages_per_s: rate,
+        ..row.clone()
+    });
+    dir.append_cluster(&lines[1..]).unwrap();
     assert_eq!(resume(), None, "nothing is rewritten twice");
-    let mut read: Vec<ClusterLine> = Vec::new();
+    let mut read: Vec<ClusterRow> = Vec::new();
     assert_eq!(dir.for_each(|_, line| read.push(line)).unwrap(), []);
     assert_eq!(read, lines);
 }

@@ -29,13 +29,9 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
         "{error}"
     );
 
-    // An earlier release lacked the last 31 columns. Rows can still be appended to its files.
+    // An earlier release lacked the last 31 columns.
     fs::write(&path, without_last_columns(&text, 31)).unwrap();
-    dir.append_run(std::slice::from_ref(&row)).unwrap();
-    assert_eq!(
-        read(&dir),
-        (vec![(2, row.clone()), (3, row.clone())], vec![])
-    );
+    assert_eq!(read(&dir), (vec![(2, row.clone())], vec![]));
 
     // The fields of missing columns get their defaults.
     fs::write(&path, without_last_columns(&text, 74)).unwrap();
@@ -82,16 +78,6 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
     assert_eq!(error, "runs.csv: there is no such file");
 }
 
-/// Removes the last `count` columns of a file without quotes.
-fn without_last_columns(text: &str, count: usize) -> String {
-    text.lines()
-        .map(|line| {
-            let fields: Vec<&str> = line.split(',').collect();
-            fields[..fields.len() - count].join(",") + "\n"
-        })
-        .collect()
-}
-
 #[test]
 fn intervals_of_an_early_version_can_be_read() {
     let root = tempfile::tempdir().unwrap();
@@ -110,7 +96,7 @@ fn intervals_of_an_early_version_can_be_read() {
         ok_per_100ms: None,
         ..row
     };
-    let read = dir.read_intervals().unwrap();
+    let read = dir.read_rows::<IntervalRow>().unwrap();
     assert_eq!(read.rows, vec![(2, expected)]);
     assert_eq!(read.problems, []);
 }

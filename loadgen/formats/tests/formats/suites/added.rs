@@ -8,15 +8,15 @@ use super::*;
 fn read(text: &str) -> Result<Suite, SuiteError> {
     let dir = directory(text, WORKLOAD);
     let path = dir.path().join("all.toml");
-    let suite = suite::load(path.to_str().unwrap(), &Overrides::default())?;
-    suite.configurations()?;
+    let suite = load_suite(path.to_str().unwrap(), &Overrides::default())?;
+    suite.resolve()?;
     Ok(suite)
 }
 
 #[test]
 fn a_share_of_reads_keeps_the_proportions_among_the_reads() {
     let suite = read("workloads = ['read-heavy', 'send-only']\nreads = [0, 0.3, '99.9%', '100 %']");
-    let configurations = suite.unwrap().configurations().unwrap();
+    let configurations = suite.unwrap().resolve().unwrap();
     for (name, expected) in [
         ("read-heavy-reads-0", [1_000_000, 0, 0]),
         ("read-heavy-reads-30", [700_000, 200_000, 100_000]),
@@ -38,9 +38,9 @@ fn a_sweep_that_includes_100_percent_reads_prefills_rooms_for_all_its_runs() {
     let prefills = |text: &str| {
         let mut suite = read(text).unwrap();
         let note_count = suite.fill_rooms().len();
-        let stored = read(&suite::resolved_text(&suite, "0badcafe")).unwrap();
+        let stored = read(&stored_text(&suite)).unwrap();
         let mut described = Vec::new();
-        for configuration in stored.configurations().unwrap() {
+        for configuration in stored.resolve().unwrap() {
             let workload = configuration.workload;
             described.push(format!("{} {}", workload.name, workload.population.prefill));
         }
@@ -69,10 +69,13 @@ fn a_resumed_suite_has_the_same_settings_and_limits() {
         ("", MAX_DURATION),
         ("duration = '2s'", Duration::from_secs(2)),
     ] {
-        let suite = read(&format!("{text}{extra_keys}")).unwrap();
-        assert_eq!(suite.duration, limit);
-        assert!(suite::resolved_text(&suite, "0badcafe").contains("samples = true"));
-        assert_eq!(read(&suite::resolved_text(&suite, "0badcafe")), Ok(suite));
+        let dir = directory(&format!("{text}{extra_keys}"), WORKLOAD);
+        let path = dir.path().join("all.toml");
+        let opened = suite::open(path.to_str().unwrap(), &Overrides::default()).unwrap();
+        assert_eq!(opened.suite.duration, limit);
+        let stored = suite::stored_text(&opened.suite, &opened.options, "0badcafe");
+        assert!(stored.contains("samples = true"));
+        assert_eq!(read(&stored), Ok(opened.suite));
     }
 }
 
@@ -138,7 +141,7 @@ fn loss_sweeps_for_telegraft_and_other_clusters_refuse_it() {
             "null-send-only []"
         ]
     );
-    assert_eq!(read(&suite::resolved_text(&suite, "0badcafe")), Ok(suite));
+    assert_eq!(read(&stored_text(&suite)), Ok(suite));
     let error = read(&format!("{keys}systems = ['etcd']")).unwrap_err();
     assert!(error.to_string().contains("leave out etcd or --loss"));
 }

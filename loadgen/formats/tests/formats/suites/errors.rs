@@ -19,7 +19,7 @@ use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, SuiteError};
 use telegraft_test_support::assert_golden;
 
-use super::{directory, replaced};
+use super::{directory, load_suite, replaced};
 
 fn cases_directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("formats/suites/refused")
@@ -94,7 +94,7 @@ fn suite_error(name: &str, text: &str) -> String {
     let dir = directory(text, &valid_toml("closed"));
     let path = dir.path().join(format!("{name}.toml"));
     fs::rename(dir.path().join("all.toml"), &path).unwrap();
-    let error = suite::load(path.to_str().unwrap(), &Overrides::default());
+    let error = load_suite(path.to_str().unwrap(), &Overrides::default());
     error.expect_err(text).to_string()
 }
 
@@ -117,7 +117,7 @@ fn the_unedited_files_are_accepted() {
     for name in ["suite", "parts"] {
         let dir = directory(&valid_toml(name), &valid_toml("closed"));
         let path = dir.path().join("all.toml");
-        suite::load(path.to_str().unwrap(), &Overrides::default()).unwrap();
+        load_suite(path.to_str().unwrap(), &Overrides::default()).unwrap();
     }
 }
 
@@ -139,9 +139,9 @@ fn a_misplaced_argument_gets_the_right_option() {
             ..Overrides::default()
         };
         for error in [
-            suite::load(name, &Overrides::default()).unwrap_err(),
+            load_suite(name, &Overrides::default()).unwrap_err(),
             suite::load_workload(name, &Overrides::default()).unwrap_err(),
-            suite::load("default", &as_option).unwrap_err(),
+            load_suite("default", &as_option).unwrap_err(),
         ] {
             assert!(error.to_string().contains(expected), "{name}: {error}");
         }
@@ -207,7 +207,7 @@ fn files_that_are_no_workloads_are_refused() {
     let folder = dir.path().join("folder.toml").display().to_string();
     for loaded in [
         suite::load_workload(&folder, &Overrides::default()).map(drop),
-        suite::load(&folder, &Overrides::default()).map(drop),
+        load_suite(&folder, &Overrides::default()).map(drop),
     ] {
         let error = loaded.unwrap_err();
         assert!(matches!(error, SuiteError::Unreadable { .. }), "{error}");
@@ -273,9 +273,9 @@ fn the_runs_of_a_suite_are_bounded() {
         ..Overrides::default()
     };
     let runs = |trials| {
-        suite::load("send-only", &with_trials(trials))
+        load_suite("send-only", &with_trials(trials))
             .unwrap()
-            .configurations()
+            .resolve()
     };
     assert_eq!(runs(500).unwrap().len(), 20);
     let error = runs(501).unwrap_err().to_string();
@@ -291,7 +291,7 @@ fn faults_must_fit_the_run() {
     let dir = directory(&suite, &valid_toml("open"));
     let path = dir.path().join("all.toml");
     let load = |overrides: &Overrides| {
-        let error = suite::load(path.to_str().unwrap(), overrides);
+        let error = load_suite(path.to_str().unwrap(), overrides);
         error.map(drop).map_err(|error| error.to_string())
     };
     load(&Overrides::default()).unwrap();

@@ -4,9 +4,11 @@ use super::*;
 
 fn with_faults(name: &str, faults: &[&str]) -> Result<Suite, SuiteError> {
     let parsed: Result<_, _> = faults.iter().copied().map(suite::parse_fault).collect();
-    let mut overrides = Overrides::default();
-    overrides.set_faults(parsed?);
-    suite::load(name, &overrides)
+    let overrides = Overrides {
+        faults: parsed?,
+        ..Overrides::default()
+    };
+    load_suite(name, &overrides)
 }
 
 #[test]
@@ -22,7 +24,7 @@ fn the_option_is_equivalent_to_fault_tables_and_is_stored_with_the_suite() {
     let options = ["at=6s,action=add", "at=2s, action=kill,to=follower,for=3s"];
     let suite = with_faults("send-only", &options).unwrap();
     assert_eq!(suite.workloads, from_file.workloads);
-    let stored = directory(&suite::resolved_text(&suite, "0badcafe"), "");
+    let stored = directory(&stored_text(&suite), "");
     assert_eq!(load_in(stored.path(), &Overrides::default()), Ok(suite));
 }
 
@@ -34,7 +36,7 @@ fn the_option_replaces_the_faults_of_a_workload_and_their_description() {
         suite.workloads[0].faults,
         [suite::parse_fault(fault).unwrap()]
     );
-    assert!(!suite::resolved_text(&suite, "0badcafe").contains("kill"));
+    assert!(!stored_text(&suite).contains("kill"));
 }
 
 #[test]
@@ -65,12 +67,12 @@ fn a_cluster_that_is_too_small_is_refused_for_what_its_faults_do() {
         ),
         ("at=1s,action=replace,to=leader", "stops a replica"),
     ] {
-        let mut overrides = Overrides {
+        let overrides = Overrides {
             replicas: Some(vec![1]),
+            faults: vec![suite::parse_fault(fault).unwrap()],
             ..Overrides::default()
         };
-        overrides.set_faults(vec![suite::parse_fault(fault).unwrap()]);
-        let error = suite::load("chat", &overrides).unwrap_err().to_string();
+        let error = load_suite("chat", &overrides).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
         assert!(error.contains("at least 3 replicas"), "{error}");
     }

@@ -61,8 +61,17 @@ fn directory(suite: &str, workload: &str) -> tempfile::TempDir {
     dir
 }
 
+fn load_suite(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError> {
+    suite::open(name, overrides).map(|opened| opened.suite)
+}
+
+/// Returns the `suite.toml` of a job with the default options.
+fn stored_text(suite: &Suite) -> String {
+    suite::stored_text(suite, &suite::JobOptions::default(), "0badcafe")
+}
+
 fn load_in(dir: &Path, overrides: &Overrides) -> Result<Suite, SuiteError> {
-    suite::load(dir.join("all.toml").to_str().unwrap(), overrides)
+    load_suite(dir.join("all.toml").to_str().unwrap(), overrides)
 }
 
 /// Replaces the first occurrence of `from`, which must exist.
@@ -122,7 +131,7 @@ fn built_in(name: &str) -> telegraft_formats::workload::Workload {
 fn every_shipped_file_is_built_in_and_valid() {
     assert_eq!(shipped_files().len(), SUITES.len() + WORKLOADS.len());
     for name in SUITES {
-        let suite = suite::load(name, &Overrides::default()).unwrap();
+        let suite = load_suite(name, &Overrides::default()).unwrap();
         assert_eq!(suite.name, name);
         assert!(!suite.description.is_empty(), "{name}");
     }
@@ -146,7 +155,7 @@ fn every_shipped_file_is_built_in_and_valid() {
 #[test]
 fn the_exam_leaves_out_the_parts_that_a_baseline_or_a_long_round_trip_cannot_run() {
     let parts = |overrides: &Overrides| -> Vec<String> {
-        let suite = suite::load("exam", overrides).unwrap();
+        let suite = load_suite("exam", overrides).unwrap();
         suite.also.into_iter().map(|part| part.name).collect()
     };
     let mut long_rtt = Overrides::default();
@@ -169,7 +178,7 @@ fn the_exam_leaves_out_the_parts_that_a_baseline_or_a_long_round_trip_cannot_run
 
 #[test]
 fn the_default_suite_takes_about_four_minutes() {
-    let suite = suite::load("default", &Overrides::default()).unwrap();
+    let suite = load_suite("default", &Overrides::default()).unwrap();
     let names: Vec<&str> = suite
         .workloads
         .iter()
@@ -188,7 +197,7 @@ fn runs_and_time(suite: &Suite) -> (u32, Duration) {
     const OVERHEAD_PER_RUN: Duration = Duration::from_millis(300);
     let mut runs = 0;
     let mut time = Duration::ZERO;
-    for configuration in suite.configurations().unwrap() {
+    for configuration in suite.resolve().unwrap() {
         let per_run = configuration.warmup + configuration.duration + OVERHEAD_PER_RUN;
         runs += configuration.trials;
         time += per_run * configuration.trials;
@@ -198,8 +207,8 @@ fn runs_and_time(suite: &Suite) -> (u32, Duration) {
 
 #[test]
 fn the_full_suite_takes_less_than_half_an_hour() {
-    let suite = suite::load("full", &Overrides::default()).unwrap();
-    let configurations = suite.configurations().unwrap();
+    let suite = load_suite("full", &Overrides::default()).unwrap();
+    let configurations = suite.resolve().unwrap();
     let (runs, time) = runs_and_time(&suite);
     assert_eq!(runs, 418);
     assert!(time < Duration::from_secs(30 * 60), "{time:?}");
@@ -212,7 +221,7 @@ fn the_full_suite_takes_less_than_half_an_hour() {
     };
     let fifo = named("telegraft-3-busy-chat-open-mailbox-fifo");
     assert_eq!(
-        suite::Configuration {
+        suite::RunSettings {
             name: fifo.name.clone(),
             mailbox: Mailbox::Fifo,
             ..named("telegraft-3-busy-chat-open-mailbox-lanes").clone()
@@ -283,7 +292,7 @@ fn the_shipped_workloads_match_their_descriptions() {
     assert_eq!(fault.lasts, None);
     assert_eq!(failover.max_errors, None, "faults make operations fail");
 
-    let original = suite::load("original", &Overrides::default()).unwrap();
+    let original = load_suite("original", &Overrides::default()).unwrap();
     assert_eq!(original.replicas, [3, 5]);
     for workload in &original.workloads {
         assert_eq!(workload.operations.sequence, [Kind::Read, Kind::Send]);
@@ -357,7 +366,7 @@ fn a_suite_finds_workloads_in_its_directory() {
         workloads: Some(vec![path, "write-heavy".to_owned()]),
         ..Overrides::default()
     };
-    let suite = suite::load("default", &overrides).unwrap();
+    let suite = load_suite("default", &overrides).unwrap();
     assert_eq!(suite.workloads[0], *workload);
     assert_eq!(suite.workloads[1].name, "write-heavy");
     // A relative path starts from the suite's directory.
@@ -378,7 +387,7 @@ fn a_suite_finds_workloads_in_its_directory() {
 
 #[test]
 fn a_workload_can_be_loaded_as_a_suite() {
-    let suite = suite::load("chat", &Overrides::default()).unwrap();
+    let suite = load_suite("chat", &Overrides::default()).unwrap();
     assert_eq!(suite.name.as_str(), "chat");
     assert_eq!(suite.workloads.len(), 1);
     assert_eq!(suite.workloads[0], built_in("chat"));
@@ -388,7 +397,7 @@ fn a_workload_can_be_loaded_as_a_suite() {
     assert_eq!(suite.duration.as_secs(), 10);
     let dir = directory(SUITE, WORKLOAD);
     let path = dir.path().join("small.toml");
-    let suite = suite::load(path.to_str().unwrap(), &Overrides::default()).unwrap();
+    let suite = load_suite(path.to_str().unwrap(), &Overrides::default()).unwrap();
     assert_eq!(suite.name.as_str(), "small");
     assert_eq!(suite.workloads[0].name.as_str(), "small");
 }
@@ -429,7 +438,7 @@ fn the_path_of_a_recording_is_relative_to_its_workload() {
 #[test]
 fn unknown_names_and_contradictions_are_refused() {
     let load_error =
-        |suite: &str, overrides: &Overrides| suite::load(suite, overrides).unwrap_err().to_string();
+        |suite: &str, overrides: &Overrides| load_suite(suite, overrides).unwrap_err().to_string();
     let defaults = Overrides::default();
     let text = load_error("nightly", &defaults);
     assert!(

@@ -8,7 +8,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, SuiteError};
 
-use super::shipped_files;
+use super::{load_suite, shipped_files};
 
 /// The number of broken versions of every file.
 const SEEDS: u64 = 50;
@@ -85,7 +85,7 @@ fn a_mutated_file_loads_or_fails_with_a_line_number() {
             fs::write(&path, &text).unwrap();
             for loaded in [
                 suite::load_workload(name, &Overrides::default()).map(drop),
-                suite::load(name, &Overrides::default()).map(drop),
+                load_suite(name, &Overrides::default()).map(drop),
             ] {
                 match loaded {
                     Ok(()) => accepted += 1,

@@ -11,6 +11,8 @@ use telegraft_formats::suite::{ConditionOverrides, Distance, Overrides};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::{Arrival, Operations, Spacing, Stage, Targets, Think};
 
+use super::{load_suite, stored_text};
+
 #[test]
 fn overrides_replace_settings() {
     let overrides = Overrides {
@@ -28,7 +30,7 @@ fn overrides_replace_settings() {
         targets: Some(Targets::RoundRobin),
         ..Overrides::default()
     };
-    let suite = suite::load("default", &overrides).unwrap();
+    let suite = load_suite("default", &overrides).unwrap();
     assert_eq!(suite.systems, [System::Null]);
     assert_eq!(suite.replicas, [7]);
     assert_eq!(suite.duration, Duration::from_millis(1500));
@@ -102,7 +104,7 @@ fn a_rate_makes_every_workload_an_open_loop() {
         rate: Some(750.0),
         ..Overrides::default()
     };
-    let original = suite::load("original", &overrides).unwrap();
+    let original = load_suite("original", &overrides).unwrap();
     assert_eq!(original.workloads[0].arrival, open(100, Spacing::Constant));
     assert_eq!(original.workloads[5].arrival, open(100, Spacing::Poisson));
 }
@@ -115,7 +117,7 @@ fn a_recording_replaces_the_workloads() {
         clients: Some(12),
         ..Overrides::default()
     };
-    let suite = suite::load("failover", &overrides).unwrap();
+    let suite = load_suite("failover", &overrides).unwrap();
     let [workload] = suite.workloads.as_slice() else {
         panic!("{:?}", suite.workloads);
     };
@@ -284,7 +286,7 @@ fn invalid_overrides_are_refused() {
         ),
     ];
     for (overrides, expected) in cases {
-        let error = suite::load("default", &overrides).unwrap_err().to_string();
+        let error = load_suite("default", &overrides).unwrap_err().to_string();
         assert!(error.contains(expected), "{expected}: {error}");
     }
 }
@@ -300,7 +302,7 @@ fn a_workload_that_only_polls_cannot_have_a_rate() {
         rate: Some(5.0),
         ..Overrides::default()
     };
-    let error = suite::load(path.to_str().unwrap(), &overrides)
+    let error = load_suite(path.to_str().unwrap(), &overrides)
         .unwrap_err()
         .to_string();
     assert!(error.contains("only polls"), "{error}");
@@ -311,8 +313,8 @@ fn options_drop_the_descriptions_that_they_may_have_made_false() {
     let outline = |name: &str, change: fn(&mut Overrides)| {
         let mut overrides = Overrides::default();
         change(&mut overrides);
-        let suite = suite::load(name, &overrides).unwrap();
-        suite::outline(&suite).unwrap() + &suite::resolved_text(&suite, "0badcafe")
+        let suite = load_suite(name, &overrides).unwrap();
+        suite::outline(&suite).unwrap() + &stored_text(&suite)
     };
     assert!(outline("default", |options| options.seed = Some(7)).contains("1, 3 and 5"));
     assert!(!outline("default", |options| options.replicas = Some(vec![7])).contains("1, 3 and 5"));

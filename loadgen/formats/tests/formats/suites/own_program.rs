@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use telegraft_formats::suite::{self, Configuration, Overrides};
+use telegraft_formats::suite::{self, Overrides, RunSettings};
+
+use super::{load_suite, stored_text};
 
 /// Returns overrides that select a user's program. `features` lists its optional features.
 fn program(features: &str) -> Overrides {
@@ -17,12 +19,9 @@ fn program(features: &str) -> Overrides {
 }
 
 /// Returns a suite's configurations, and the note on what was adapted or left out.
-fn planned(name: &str, overrides: &Overrides) -> (Vec<Configuration>, String) {
-    let (suite, note) = suite::load_with_note(name, overrides).expect(name);
-    (
-        suite.configurations().expect(name),
-        note.unwrap_or_default(),
-    )
+fn planned(name: &str, overrides: &Overrides) -> (Vec<RunSettings>, String) {
+    let opened = suite::open(name, overrides).expect(name);
+    (opened.suite.resolve().expect(name), opened.notes.join("\n"))
 }
 
 #[test]
@@ -46,7 +45,7 @@ fn a_program_without_optional_features_can_run_the_exam() {
 }
 
 /// Returns the highest offered rate in ops/s, including polls.
-fn peak_rate(configuration: &Configuration) -> f64 {
+fn peak_rate(configuration: &RunSettings) -> f64 {
     let workload = &configuration.workload;
     let polls = workload
         .polling
@@ -74,7 +73,7 @@ fn open_loops_suit_a_slow_program_unless_the_user_chooses_the_load() {
 
 #[test]
 fn a_note_names_the_optional_feature_that_would_add_runs() {
-    let has_lease = |runs: &[Configuration]| runs.iter().any(|run| run.name.ends_with("lease"));
+    let has_lease = |runs: &[RunSettings]| runs.iter().any(|run| run.name.ends_with("lease"));
     let (runs, note) = planned("full", &program(""));
     assert!(note.contains("does not list \"lease\": reads"), "{note}");
     assert!(!has_lease(&runs));
@@ -94,12 +93,12 @@ fn a_stored_suite_plans_the_same_runs() {
         "peers",
         "original",
     ] {
-        let first = suite::load(name, &overrides).unwrap();
+        let first = load_suite(name, &overrides).unwrap();
         let path = dir.path().join("suite.toml");
-        fs::write(&path, suite::resolved_text(&first, "0")).unwrap();
+        fs::write(&path, stored_text(&first)).unwrap();
         let (again, note) = planned(path.to_str().unwrap(), &overrides);
         assert!(!again.is_empty() && note.is_empty(), "{name}: {note}");
-        assert_eq!(again, first.configurations().unwrap(), "{name}");
+        assert_eq!(again, first.resolve().unwrap(), "{name}");
     }
 }
 

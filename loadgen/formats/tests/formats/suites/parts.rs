@@ -8,12 +8,12 @@ use telegraft_cluster::http::Consistency;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_formats::suite;
-use telegraft_formats::suite::{Configuration, Overrides, Suite};
+use telegraft_formats::suite::{Overrides, RunSettings, Suite};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::{Arrival, Spacing, Stage, Targets, Think};
 use telegraft_test_support::assert_golden;
 
-use super::{SUITE, WORKLOAD, directory, load_in, replaced};
+use super::{SUITE, WORKLOAD, directory, load_in, load_suite, replaced, stored_text};
 
 /// A suite of two systems and two workloads, with parts that change every setting that a part can
 /// change.
@@ -56,22 +56,22 @@ rate = "5k"
 "#;
 
 /// Loads a suite, and returns it with its configurations.
-fn read(text: &str, overrides: &Overrides) -> (Suite, Vec<Configuration>) {
+fn read(text: &str, overrides: &Overrides) -> (Suite, Vec<RunSettings>) {
     let dir = directory(text, WORKLOAD);
     let suite = load_in(dir.path(), overrides).unwrap();
-    let configurations = suite.configurations().unwrap();
+    let configurations = suite.resolve().unwrap();
     (suite, configurations)
 }
 
 /// Returns the ids of the runs, in order.
 fn run_ids(suite: &Suite) -> Vec<String> {
-    let configurations = suite.configurations().unwrap();
-    let runs = suite::in_turn(&configurations);
+    let configurations = suite.resolve().unwrap();
+    let runs = suite::interleave(&configurations).into_iter();
     runs.map(|(trial, configuration)| configuration.run_id(trial))
         .collect()
 }
 
-fn named<'a>(configurations: &'a [Configuration], name: &str) -> &'a Configuration {
+fn named<'a>(configurations: &'a [RunSettings], name: &str) -> &'a RunSettings {
     let found = configurations
         .iter()
         .find(|configuration| configuration.name == name);
@@ -109,20 +109,20 @@ fn a_part_differs_from_the_suite_in_its_own_settings_only() {
     let base = named(&configurations, "telegraft-3-small");
     let again = named(&configurations, "telegraft-3-small-again");
     let fifo = named(&configurations, "telegraft-3-small-fifo");
-    let renamed = |configuration: &Configuration| Configuration {
+    let renamed = |configuration: &RunSettings| RunSettings {
         name: base.name.clone(),
         ..configuration.clone()
     };
     assert_eq!(
         renamed(again),
-        Configuration {
+        RunSettings {
             trials: 1,
             ..base.clone()
         }
     );
     assert_eq!(
         renamed(fifo),
-        Configuration {
+        RunSettings {
             mailbox: Mailbox::Fifo,
             ..base.clone()
         }
@@ -254,8 +254,10 @@ fn overrides_replace_the_settings_of_parts() {
 fn overrides_of_systems_replicas_or_workloads_leave_the_parts_out() {
     let dir = directory(PARTS, WORKLOAD);
     let path = dir.path().join("all.toml");
-    let load =
-        |overrides: &Overrides| suite::load_with_note(path.to_str().unwrap(), overrides).unwrap();
+    let load = |overrides: &Overrides| {
+        let opened = suite::open(path.to_str().unwrap(), overrides).unwrap();
+        (opened.suite, opened.notes.into_iter().next())
+    };
     let defaults = Overrides::default;
     let (suite, note) = load(&defaults());
     assert_eq!(suite.also.len(), 3);
@@ -305,8 +307,12 @@ fn overrides_of_systems_replicas_or_workloads_leave_the_parts_out() {
         replicas: Some(vec![3]),
         ..defaults()
     };
-    let (_, note) = suite::load_with_note("send-only", &overrides).unwrap();
-    assert_eq!(note, None);
+    assert!(
+        suite::open("send-only", &overrides)
+            .unwrap()
+            .notes
+            .is_empty()
+    );
 }
 
 #[test]
@@ -337,8 +343,8 @@ fn a_written_suite_has_the_same_runs() {
     let (suite, _) = read(PARTS, &Overrides::default());
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("suite.toml");
-    fs::write(&path, suite::resolved_text(&suite, "0badcafe")).unwrap();
-    let reloaded = suite::load(path.to_str().unwrap(), &Overrides::default()).unwrap();
+    fs::write(&path, stored_text(&suite)).unwrap();
+    let reloaded = load_suite(path.to_str().unwrap(), &Overrides::default()).unwrap();
     assert_eq!(reloaded, suite);
     assert_eq!(run_ids(&reloaded), run_ids(&suite));
 }

@@ -10,7 +10,7 @@ use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
 use telegraft_formats::workload::Targets;
 
-use super::{WORKLOAD, directory, load_in, replaced};
+use super::{WORKLOAD, directory, load_in, replaced, stored_text};
 
 const SITES: &str = r#"workloads = ["small"]
 placement = "home-office-office"
@@ -32,7 +32,7 @@ fn load(text: &str) -> Result<Suite, String> {
 #[test]
 fn a_suite_with_its_own_sites_can_be_written_and_loaded() {
     let suite = load(SITES).unwrap();
-    assert_eq!(load(&suite::resolved_text(&suite, "0badcafe")), Ok(suite));
+    assert_eq!(load(&stored_text(&suite)), Ok(suite));
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn invalid_sites_and_placements_are_refused_with_their_line() {
 fn stored_placement(lines: &str) -> Result<Places, String> {
     let suite = load(&format!("workloads = [\"small\"]\n{lines}"))?;
     let mut extra_settings = Added::default();
-    for line in suite::resolved_text(&suite, "0badcafe").lines() {
+    for line in stored_text(&suite).lines() {
         for setting in [Setting::RoundTrips, Setting::Placement, Setting::ClientSite] {
             if let Some(value) = line.strip_prefix(&format!("{} = ", setting.key())) {
                 extra_settings.set(setting, value.trim_matches(['[', '"', ']']).to_owned());
@@ -436,9 +436,7 @@ fn a_longer_election_timeout_allows_longer_delays() {
     ] {
         let with_timeout = |timeout| {
             let suite = format!("workloads = ['small']\nelection_timeout = '{timeout}'\n{delay}");
-            load(&suite)?
-                .configurations()
-                .map_err(|error| error.to_string())
+            load(&suite)?.resolve().map_err(|error| error.to_string())
         };
         for short in ["default", "653ms"] {
             let error = with_timeout(short).unwrap_err();
@@ -457,7 +455,7 @@ fn a_longer_election_timeout_is_advised_only_if_all_systems_take_it() {
     ] {
         let suite = format!("workloads = ['send-only']\nsystems = [{systems}]\nrtt = '327ms'");
         let error = match load(&suite) {
-            Ok(suite) => suite.configurations().unwrap_err().to_string(),
+            Ok(suite) => suite.resolve().unwrap_err().to_string(),
             Err(error) => error,
         };
         assert!(error.ends_with(advice), "{error}");

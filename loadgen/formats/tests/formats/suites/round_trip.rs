@@ -5,20 +5,19 @@ use std::path::Path;
 use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
-use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
 use telegraft_formats::workload::Targets;
 
-use super::SUITES;
+use super::{SUITES, load_suite, stored_text};
 
 /// Writes a suite to a new directory and loads it again. Also returns the written text.
 fn reloaded(suite: &Suite) -> (String, Suite) {
     let dir = tempfile::tempdir().unwrap();
-    let text = suite::resolved_text(suite, "0badcafe");
+    let text = stored_text(suite);
     assert!(text.contains("nonce = \"0badcafe\""));
     let path = dir.path().join("suite.toml");
     fs::write(&path, &text).unwrap();
-    let reloaded = suite::load(path.to_str().unwrap(), &Overrides::default());
+    let reloaded = load_suite(path.to_str().unwrap(), &Overrides::default());
     (text.clone(), reloaded.expect(&text))
 }
 
@@ -35,7 +34,7 @@ fn every_shipped_suite_can_be_written_and_loaded() {
     };
     for name in SUITES.into_iter().chain(super::WORKLOADS) {
         for overrides in [&Overrides::default(), &changed] {
-            let suite = suite::load(name, overrides).unwrap();
+            let suite = load_suite(name, overrides).unwrap();
             let (text, reloaded) = reloaded(&suite);
             assert_eq!(reloaded, suite, "{text}");
         }
@@ -157,7 +156,7 @@ fn every_form_of_a_value_can_be_written_and_loaded() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("everything.toml");
     fs::write(&path, EVERYTHING).unwrap();
-    let suite = suite::load(path.to_str().unwrap(), &Overrides::default()).unwrap();
+    let suite = load_suite(path.to_str().unwrap(), &Overrides::default()).unwrap();
     assert_eq!(suite.workloads.len(), 7);
     let times: Vec<u64> = suite.workloads[0]
         .faults

@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use telegraft_formats::suite;
 use telegraft_formats::suite::{Assignment, Overrides};
 
-use super::{SUITE, WORKLOAD, directory, load_in, replaced};
+use super::{SUITE, WORKLOAD, directory, load_in, load_suite, replaced, stored_text};
 
 const SHORT: &str = "trials = 3\nduration = \"5s\"\n[short]\ntrials = 20\nwarmup = \"100ms\"\nduration = \"400ms\"\n";
 
@@ -13,7 +12,7 @@ const SHORT: &str = "trials = 3\nduration = \"5s\"\n[short]\ntrials = 20\nwarmup
 fn trials_and_millis(workload: &str, overrides: &Overrides) -> Vec<(u32, u128)> {
     let dir = directory(&format!("{SUITE}{SHORT}"), workload);
     let suite = load_in(dir.path(), overrides).unwrap();
-    let configurations = suite.configurations().unwrap().into_iter();
+    let configurations = suite.resolve().unwrap().into_iter();
     let trials_and_millis = configurations
         .map(|configuration| (configuration.trials, configuration.duration.as_millis()));
     trials_and_millis.collect()
@@ -55,10 +54,10 @@ fn max_clients_decides_on_short_trials_also_in_the_stored_suite() {
         let workload = replaced(WORKLOAD, "clients = 8", &format!("clients = {clients}"));
         let dir = directory(&format!("{SUITE}{SHORT}max_clients = 2000"), &workload);
         let original = load_in(dir.path(), &defaults).unwrap();
-        let dir = directory(&suite::resolved_text(&original, "0"), &workload);
+        let dir = directory(&stored_text(&original), &workload);
         let stored = load_in(dir.path(), &defaults).unwrap();
         for suite in [original, stored] {
-            assert_eq!(suite.configurations().unwrap()[0].trials, trials);
+            assert_eq!(suite.resolve().unwrap()[0].trials, trials);
         }
     }
 }
@@ -90,8 +89,8 @@ fn trials_and_duration_options_override_the_short_trials() {
 
 #[test]
 fn the_open_loop_of_the_default_suite_has_few_long_trials() {
-    let suite = suite::load("default", &Overrides::default()).unwrap();
-    for configuration in suite.configurations().unwrap() {
+    let suite = load_suite("default", &Overrides::default()).unwrap();
+    for configuration in suite.resolve().unwrap() {
         let is_long = configuration.duration > Duration::from_secs(1);
         assert_eq!(
             is_long,

@@ -47,12 +47,13 @@ fn fractions_may_be_percentages() {
 }
 
 #[test]
-fn a_workload_may_be_in_windows_1252() {
+fn a_workload_in_another_encoding_is_refused_with_its_line() {
     let dir = directory(SUITE, "");
-    let bytes = [b"description = \"Caf\xe9\"", WORKLOAD.as_bytes()].concat();
+    let bytes = [b"#\ndescription = \"Caf\xe9\"", WORKLOAD.as_bytes()].concat();
     fs::write(dir.path().join("small.toml"), bytes).unwrap();
-    let suite = load_in(dir.path(), &Overrides::default()).unwrap();
-    assert_eq!(suite.workloads[0].description, "Café");
+    let error = load_in(dir.path(), &Overrides::default()).unwrap_err();
+    let expected = "small.toml:2: this line is not UTF-8: save the file as UTF-8";
+    assert!(error.to_string().ends_with(expected), "{error}");
 }
 
 #[test]

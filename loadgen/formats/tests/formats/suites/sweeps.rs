@@ -4,11 +4,10 @@ use std::fs;
 use std::time::Duration;
 
 use telegraft_cluster::log::Durability;
-use telegraft_formats::suite;
 use telegraft_formats::suite::{Assignment, Overrides, Suite, SuiteError};
 use telegraft_formats::workload::Sizes;
 
-use super::{SUITE, WORKLOAD, directory, load_in};
+use super::{SUITE, WORKLOAD, directory, load_in, load_suite, stored_text};
 
 const SWEPT: &str = r#"
 systems = ["telegraft", "null"]
@@ -37,7 +36,7 @@ fn load(text: &str, overrides: &Overrides) -> Result<Suite, SuiteError> {
 }
 
 fn names(suite: &Suite) -> Vec<String> {
-    let configurations = suite.configurations().unwrap().into_iter();
+    let configurations = suite.resolve().unwrap().into_iter();
     configurations
         .map(|configuration| configuration.name)
         .collect()
@@ -70,7 +69,7 @@ fn sweeps_form_a_cartesian_product_and_parts_inherit_them() {
             "null-small-open-clients-8-rate-2000",
         ]
     );
-    let configurations = suite.configurations().unwrap();
+    let configurations = suite.resolve().unwrap();
     let settings = |index: usize| {
         let workload = &configurations[index].workload;
         let cluster = configurations[index].conditions.cluster;
@@ -98,9 +97,9 @@ fn a_written_suite_has_the_same_sweeps() {
         let suite = load(SWEPT, &overrides).unwrap();
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("suite.toml");
-        let text = suite::resolved_text(&suite, "0badcafe");
+        let text = stored_text(&suite);
         fs::write(&path, &text).unwrap();
-        let reloaded = suite::load(path.to_str().unwrap(), &Overrides::default());
+        let reloaded = load_suite(path.to_str().unwrap(), &Overrides::default());
         assert_eq!(reloaded.expect(&text), suite, "{text}");
     }
 }
@@ -110,7 +109,7 @@ fn an_option_replaces_the_list_of_its_setting() {
     let mut single = Overrides::default();
     Assignment::Clients(3).set_in(&mut single);
     let suite = load(SWEPT, &single).unwrap();
-    let configurations = suite.configurations().unwrap();
+    let configurations = suite.resolve().unwrap();
     assert_eq!(configurations.len(), 7);
     assert!(
         configurations
@@ -157,7 +156,7 @@ fn a_sweep_with_too_many_combinations_is_refused_before_it_is_expanded() {
     let sizes = (101..=1000).map(Assignment::MessageBytes);
     let rates = (1..=900).map(|rate| Assignment::Rate(rate.into()));
     let suite = load(SUITE, &sweeping(clients.chain(sizes).chain(rates))).unwrap();
-    let error = suite.configurations().unwrap_err().to_string();
+    let error = suite.resolve().unwrap_err().to_string();
     assert!(error.contains("729000000 runs"), "{error}");
 }
 
@@ -169,7 +168,7 @@ fn a_given_number_of_clients_stays_fixed_at_every_rate() {
             clients,
             ..Overrides::default()
         };
-        let configurations = load(&text, &overrides).unwrap().configurations().unwrap();
+        let configurations = load(&text, &overrides).unwrap().resolve().unwrap();
         configurations.last().unwrap().workload.fixed_connections()
     };
     let part = "[[also]]\nname = \"open\"\n";

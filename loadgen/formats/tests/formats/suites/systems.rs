@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use telegraft_formats::settings::{Setting, Value};
-use telegraft_formats::suite;
 use telegraft_formats::suite::{ConditionOverrides, Overrides};
 use telegraft_formats::systems::System;
+
+use super::load_suite;
 
 #[test]
 fn other_systems_run_workloads_that_only_send_and_read() {
@@ -14,8 +15,8 @@ fn other_systems_run_workloads_that_only_send_and_read() {
         replicas: Some(vec![1, 3]),
         ..Overrides::default()
     };
-    let suite = suite::load("default", &overrides).unwrap();
-    let runs = suite.configurations().unwrap();
+    let suite = load_suite("default", &overrides).unwrap();
+    let runs = suite.resolve().unwrap();
     let etcd_runs = runs.iter().filter(|run| run.system == System::Etcd);
     let names: Vec<&str> = etcd_runs.map(|run| run.name.as_str()).collect();
     // The other workloads read inboxes, which etcd does not support.
@@ -24,8 +25,8 @@ fn other_systems_run_workloads_that_only_send_and_read() {
 }
 
 fn runs_of(suite: &str, overrides: &Overrides) -> Result<Vec<String>, String> {
-    let suite = suite::load(suite, overrides).map_err(|error| error.to_string())?;
-    let runs = suite.configurations().map_err(|error| error.to_string())?;
+    let suite = load_suite(suite, overrides).map_err(|error| error.to_string())?;
+    let runs = suite.resolve().map_err(|error| error.to_string())?;
     Ok(runs.into_iter().map(|run| run.name).collect())
 }
 

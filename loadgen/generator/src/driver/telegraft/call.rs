@@ -54,7 +54,6 @@ impl FailedTry {
     }
 
     /// Like [`Retry::pause`], but recognizes an overload and a missing leader by the response.
-    #[doc(hidden)]
     pub async fn pause(self, retry: &mut Retry) -> Result<(), Failed> {
         retry.pause_after(self.failure(), self.failed).await
     }

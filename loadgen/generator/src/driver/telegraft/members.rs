@@ -16,7 +16,6 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 /// The shortest pause after a refused change.
 const MIN_PAUSE: Duration = Duration::from_millis(5);
 /// The longest such pause. The time of a join includes the last one, so this is its resolution.
-#[doc(hidden)]
 pub const MAX_JOIN_PAUSE: Duration = Duration::from_millis(40);
 /// Between these bounds, the pause is the time since the join began, divided by this number.
 const PAUSE_DIVISOR: u32 = 50;

@@ -19,7 +19,6 @@ pub mod call;
 pub mod connections;
 mod frame;
 pub mod inspector;
-#[doc(hidden)]
 pub mod leader_read;
 pub mod members;
 pub(super) mod populate;
@@ -92,6 +91,7 @@ impl Driver for Telegraft {
         &self,
         params: &'a SetUpParams,
         endpoints: &'a [Endpoint],
+        _used_rooms: u64,
     ) -> BoxFuture<'a, Result<Populated, SetUpError>> {
         Box::pin(populate::populate(
             params,
@@ -107,6 +107,7 @@ impl Driver for Telegraft {
 
     fn read_back<'a>(
         &self,
+        _cluster: &'a [String],
         url: &'a str,
         rooms: &'a [u64],
         index: u64,

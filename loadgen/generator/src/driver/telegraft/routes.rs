@@ -42,14 +42,15 @@ struct Route {
 }
 
 /// A step of a planned change of the members. Replicas are named by their URLs.
-#[doc(hidden)]
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum MemberEvent {
     /// A new replica runs. Clients follow it if a response names it as the leader.
     Started(String),
     /// A new replica has become a voter, in the place of `replaced` if there is one.
     Joined {
+        /// The new replica's URL.
         url: String,
+        /// The URL of the replica that it replaces.
         replaced: Option<String>,
     },
 }
@@ -137,7 +138,6 @@ impl Routes {
     ///
     /// A replacement takes over the clients of its predecessor. An additional replica gets clients
     /// only if they look for the leader, so that it does not move the clients of the others.
-    #[doc(hidden)]
     pub fn follow(&self, event: &MemberEvent) {
         match event {
             MemberEvent::Started(url) => {

@@ -61,7 +61,7 @@ fn simulate(
         from: at(warmup),
         to: at(warmup + duration),
     };
-    let mut backlog = Backlog::for_load(start, window, None);
+    let mut backlog = Backlog::new(start, window, None);
     let mut total = ByKind::default();
     let counts = &mut total[Kind::Send.index()];
     for &due_s in due_times {

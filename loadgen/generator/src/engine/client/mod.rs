@@ -119,7 +119,6 @@ impl Client {
     }
 
     /// Sends HTTP requests with reqwest after the next call of [`moved_to`](Self::moved_to).
-    #[doc(hidden)]
     pub fn use_reqwest(&mut self) {
         self.session.use_reqwest();
     }
@@ -134,7 +133,6 @@ impl Client {
     }
 
     /// Returns the routes that the clients of a load share, if they can follow membership changes.
-    #[doc(hidden)]
     pub fn routes(&self) -> Option<Arc<Routes>> {
         self.session.routes()
     }
@@ -156,7 +154,6 @@ impl Client {
     }
 
     /// Returns the sizes of the messages of the last load's measured time, and forgets them.
-    #[doc(hidden)]
     pub fn take_measured_sizes(&mut self) -> MessageSizes {
         std::mem::take(&mut self.measured_sizes)
     }

@@ -45,7 +45,7 @@ fn report(server: &Server, log: &[LoggedOperation]) -> Reported {
     let mut recorder = Recorder::new(
         window,
         Stop::default(),
-        Some(Backlog::for_load(start, window, clients)),
+        Some(Backlog::new(start, window, clients)),
     );
     let mut held_back: Vec<_> = (0..clients.unwrap_or(0)).map(|_| None).collect();
     let mut total = ByKind::default();

@@ -1,7 +1,7 @@
 use super::*;
 
 fn open_recorder(window: Window) -> Recorder {
-    let backlog = Backlog::for_load(window.from, window, None);
+    let backlog = Backlog::new(window.from, window, None);
     Recorder::new(window, Stop::default(), Some(backlog))
 }
 

@@ -78,7 +78,6 @@ impl Draws {
     ///
     /// # Panics
     /// When `n` is 0.
-    #[doc(hidden)]
     pub fn index_below(&mut self, n: usize) -> usize {
         // The result is below n, which is a usize.
         self.below(n as u64) as usize

@@ -297,7 +297,13 @@ pub async fn set_up_clients(scenario: &Scenario, url: &str) -> Vec<Client> {
         deadline: Instant::now(),
     };
     let endpoints = [url.to_owned().into()];
-    let clients = set_up(driver::of(System::Null), params, &endpoints, Checks::Shape);
+    let clients = set_up(
+        driver::of(System::Null),
+        params,
+        &endpoints,
+        Checks::Shape,
+        0,
+    );
     clients.await.unwrap()
 }
 
@@ -363,7 +369,7 @@ impl<'a> TestLoad<'a> {
         };
         let (seconds, mut measured) = mpsc::channel(SECONDS_CAPACITY);
         let until = Instant::now() + Duration::from_secs(60);
-        let threads = Threads::connect(clients, self.threads, until)
+        let threads = Threads::connect(clients, usize::MAX, self.threads, until)
             .await
             .unwrap();
         let start = Instant::now();

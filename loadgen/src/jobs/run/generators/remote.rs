@@ -124,7 +124,7 @@ impl GeneratorWorker {
             (Stage::SetUp { run, clients }, Order::Connect(workload, seed)) => {
                 let mut load = run.clone();
                 if *workload != *run.workload() {
-                    load.scenario = Scenario::with_replay(*workload, run.planned.seed, None)?;
+                    load.scenario = Scenario::new(*workload, run.planned.seed, None)?;
                 }
                 load.planned.seed = seed;
                 load.stop = Stop::default();
