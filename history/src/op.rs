@@ -210,7 +210,7 @@ pub enum Completion {
 
 impl Completion {
     /// Returns the type of the line that records this outcome.
-    pub fn event_type(&self) -> EventType {
+    pub(crate) fn event_type(&self) -> EventType {
         match self {
             Completion::Sent { .. } | Completion::Read { .. } | Completion::Inbox { .. } => {
                 EventType::Ok

@@ -239,7 +239,11 @@ impl Places {
 
     /// Checks that the replicas can elect a leader within `timeout` when `rtt` is added to every
     /// link.
-    pub fn check_with(&self, rtt: Duration, timeout: ElectionTimeout) -> Result<(), PlaceError> {
+    pub(crate) fn check_with(
+        &self,
+        rtt: Duration,
+        timeout: ElectionTimeout,
+    ) -> Result<(), PlaceError> {
         if let Some(((a, b), time)) = self.links().max_by_key(|(_, time)| *time) {
             let one = self.site(b);
             let other = self.site(a);

@@ -213,7 +213,7 @@ fn waits_for_connections(line: &RunLine) -> Option<Cause> {
 }
 
 /// Says why the generator was late; none if the line does not show it.
-pub fn why_late(line: &RunLine) -> Option<Cause> {
+pub(crate) fn why_late(line: &RunLine) -> Option<Cause> {
     let mut causes = causes(line).into_iter();
     let delays_generator = |cause: &Cause| {
         matches!(

@@ -117,7 +117,7 @@ impl From<CsvError> for Reason {
 
 impl Problem {
     /// Whether the reason is [`Reason::HalfWrittenLine`].
-    pub fn is_half_written_line(&self) -> bool {
+    pub(crate) fn is_half_written_line(&self) -> bool {
         self.reason == Reason::HalfWrittenLine
     }
 }

@@ -143,7 +143,7 @@ impl Added {
     }
 
     /// Says why a cluster cannot have this timing or these elections, if it cannot.
-    pub fn timing_refusal(&self, system: System, replicas: usize) -> Option<String> {
+    pub(crate) fn timing_refusal(&self, system: System, replicas: usize) -> Option<String> {
         let has_elections = self.elections() > 0;
         if has_elections && !system.reports_elections() {
             Some(format!(

@@ -19,35 +19,36 @@ pub const MIN_BODY_BYTES: usize = 32;
 pub const MESSAGE_BYTES: RangeInclusive<usize> = MIN_BODY_BYTES..=60 << 10;
 /// The bandwidth of a connection, in bytes per second. The upper bound is more than a loopback
 /// connection carries.
-pub const BANDWIDTH: RangeInclusive<usize> = MIN_BYTES_PER_S as usize..=4_000_000_000;
+pub(crate) const BANDWIDTH: RangeInclusive<usize> = MIN_BYTES_PER_S as usize..=4_000_000_000;
 /// Users, or rooms. Each costs a write before the load begins.
-pub const POPULATION: RangeInclusive<usize> = 1..=100_000;
+pub(crate) const POPULATION: RangeInclusive<usize> = 1..=100_000;
 /// Users times rooms per user. Each membership costs a write before the load begins.
-pub const MAX_MEMBERSHIPS: usize = 1_000_000;
+pub(crate) const MAX_MEMBERSHIPS: usize = 1_000_000;
 /// Messages in each room before the load begins.
-pub const PREFILL: RangeInclusive<usize> = 0..=100_000;
+pub(crate) const PREFILL: RangeInclusive<usize> = 0..=100_000;
 /// The largest weight of an operation or a size. Smaller weights can express every useful ratio.
-pub const MAX_WEIGHT: u32 = 1_000_000;
+pub(crate) const MAX_WEIGHT: u32 = 1_000_000;
 /// The most rows in a table of message sizes, which people write by hand.
-pub const MAX_SIZES: usize = 1_000;
+pub(crate) const MAX_SIZES: usize = 1_000;
 /// The standard deviation of a size's logarithm. At 5, one size in six is above 150 times the
 /// median.
-pub const SIGMA: RangeInclusive<f64> = 0.001..=5.0;
+pub(crate) const SIGMA: RangeInclusive<f64> = 0.001..=5.0;
 /// The exponent of a popularity. At 10, the second room gets a thousandth of the first one's share.
-pub const EXPONENT: RangeInclusive<f64> = 0.001..=10.0;
+pub(crate) const EXPONENT: RangeInclusive<f64> = 0.001..=10.0;
 /// The highest rate, in arrivals per second. It is more than one machine can send.
 pub const MAX_RATE: f64 = 1_000_000.0;
 /// The lowest rate above zero. An hour has a few arrivals at this rate.
-pub const MIN_RATE: f64 = 0.001;
+pub(crate) const MIN_RATE: f64 = 0.001;
 /// The most stages of an open loop, which people or their scripts write.
-pub const MAX_STAGES: usize = 1_000;
+pub(crate) const MAX_STAGES: usize = 1_000;
 /// The speed of a replay, as a multiple of the recorded speed.
 pub const SPEED: RangeInclusive<f64> = 0.001..=1_000.0;
 /// The bounds of `--busiest`. A longer window would exceed the longest run even at the highest
 /// replay speed.
-pub const BUSIEST: RangeInclusive<Duration> = MIN_DURATION..=Duration::from_secs(1_000 * 3600);
+pub(crate) const BUSIEST: RangeInclusive<Duration> =
+    MIN_DURATION..=Duration::from_secs(1_000 * 3600);
 /// The most operations in a workload's `sequence`.
-pub const MAX_SEQUENCE: usize = 1_000;
+pub(crate) const MAX_SEQUENCE: usize = 1_000;
 /// The most faults in one run. Each needs some time to show an effect.
 pub const MAX_FAULTS: usize = 100;
 /// The longest duration of a run. A run keeps a few rows in memory for each second until its end.
@@ -62,7 +63,7 @@ pub const TRIALS: RangeInclusive<u32> = 1..=1_000;
 pub const MAX_RUNS: u64 = 10_000;
 /// The largest seed of a first trial. The last trial's seed, which is higher by up to 999, must fit
 /// too.
-pub const MAX_SEED: u64 = u64::MAX - 1_000;
+pub(crate) const MAX_SEED: u64 = u64::MAX - 1_000;
 /// The most entries in one of a suite's lists: workloads, replica counts or parts.
 pub const MAX_LISTED: usize = 1_000;
 

@@ -769,7 +769,7 @@ impl FaultAction {
     }
 
     /// Says what happens to the replica.
-    pub fn effect_text(self) -> &'static str {
+    pub(crate) fn effect_text(self) -> &'static str {
         match self {
             FaultAction::Kill => "is killed (SIGKILL)",
             FaultAction::Pause => "is paused (SIGSTOP)",
@@ -781,7 +781,7 @@ impl FaultAction {
     }
 
     /// Says how the replica recovers; none if the fault has no duration.
-    pub fn recovery_text(self) -> Option<&'static str> {
+    pub(crate) fn recovery_text(self) -> Option<&'static str> {
         match self {
             FaultAction::Kill => Some("is restarted"),
             FaultAction::Pause => Some("resumes"),

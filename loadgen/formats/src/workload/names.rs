@@ -21,7 +21,7 @@ pub struct NotPlain {
 ///
 /// # Errors
 /// The name has other characters than ASCII letters, digits, `_` and `-`, none or too many.
-pub fn check_plain(what: &'static str, name: &str) -> Result<(), NotPlain> {
+pub(crate) fn check_plain(what: &'static str, name: &str) -> Result<(), NotPlain> {
     if is_plain(name) {
         return Ok(());
     }
@@ -70,7 +70,7 @@ impl UnknownName {
 }
 
 /// Returns `, did you mean "…"?` if one of `known` is similar to `name`, or else an empty text.
-pub fn did_you_mean<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
+pub(crate) fn did_you_mean<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     match nearest(name, known) {
         Some(similar) => format!(", did you mean {similar:?}?"),
         None => String::new(),

@@ -21,7 +21,7 @@ pub fn excerpt(body: &[u8]) -> String {
 
 /// Returns an error message for a character that only looks like TOML, such as a typographic
 /// quotation mark from a word processor or web page. Characters in quotes and comments are ignored.
-pub fn look_alike(line: &str) -> Option<String> {
+pub(crate) fn look_alike(line: &str) -> Option<String> {
     if line.starts_with("```") {
         return Some("``` belongs to Markdown: remove the line".to_owned());
     }

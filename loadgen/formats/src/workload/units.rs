@@ -108,7 +108,7 @@ pub fn parse_count(text: &str) -> Result<u64, ValueError> {
 ///
 /// # Errors
 /// The text is not a number.
-pub fn parse_number(text: &str) -> Result<f64, ValueError> {
+pub(crate) fn parse_number(text: &str) -> Result<f64, ValueError> {
     match text.trim().parse::<f64>() {
         Ok(number) => Ok(number),
         Err(_) => Ok(parse_count(text)? as f64),
@@ -150,7 +150,7 @@ pub fn duration_text(duration: Duration) -> String {
 }
 
 /// Returns the shortest text with a binary unit that [`parse_size`] reads as `bytes`.
-pub fn size_text(bytes: u64) -> String {
+pub(crate) fn size_text(bytes: u64) -> String {
     let fits = |unit: &&str| bytes > 0 && bytes.is_multiple_of(SIZE.size_of(unit));
     match ["GiB", "MiB", "KiB"].into_iter().find(fits) {
         Some(unit) => format!("{}{unit}", bytes / SIZE.size_of(unit)),

@@ -335,7 +335,7 @@ impl Backlog {
 
     /// Whether a kind was behind at the end of the window, by more than a recurring gap explains.
     /// Such gaps come from a server that responds only at periodic ticks.
-    pub fn ends_behind(&self, kind: Kind, window: Window) -> bool {
+    pub(crate) fn ends_behind(&self, kind: Kind, window: Window) -> bool {
         let [from, to] = self.step_bounds(window);
         let steps = &self.kinds[kind.index()];
         let baseline_lag = self.baseline_lag_steps(kind);

@@ -73,7 +73,7 @@ impl Bitmap {
     }
 
     /// The lowest number that is in `other`, too.
-    pub fn first_in(&self, other: &Bitmap) -> Option<u32> {
+    pub(crate) fn first_in(&self, other: &Bitmap) -> Option<u32> {
         let intersection = self.0.iter().zip(&other.0).map(|(one, other)| one & other);
         let (word, bits) = intersection.enumerate().find(|(_, bits)| *bits != 0)?;
         let base = u32::try_from(word * 64).expect("numbers are u32");

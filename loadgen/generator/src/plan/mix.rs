@@ -141,7 +141,7 @@ impl Mix {
     }
 
     /// Returns the `nth` operation of a user who does the sequence, and draws the room.
-    pub fn in_turn(&mut self, due_ns: u64, nth: u64, user: u32, draws: &mut Draws) -> Step {
+    pub(crate) fn in_turn(&mut self, due_ns: u64, nth: u64, user: u32, draws: &mut Draws) -> Step {
         let position = nth % self.kinds.len() as u64;
         let kind = self.kinds[usize::try_from(position).expect("the remainder is below a usize")];
         let room = match kind {
@@ -156,7 +156,7 @@ impl Mix {
     }
 
     /// Whether the workload has a sequence. Otherwise operations are drawn by weight.
-    pub fn is_in_turn(&self) -> bool {
+    pub(crate) fn is_in_turn(&self) -> bool {
         self.weights.is_none() && !self.kinds.is_empty()
     }
 

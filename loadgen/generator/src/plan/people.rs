@@ -93,7 +93,7 @@ impl People {
 
     /// Returns a population in which the users have these rooms, of `rooms` in total. The first
     /// user joins every room that has no member.
-    pub fn from_memberships(
+    pub(crate) fn from_memberships(
         mut rooms_by_user: Vec<Vec<u32>>,
         rooms: usize,
         prefill: usize,

@@ -42,7 +42,7 @@ pub const DURATION: Duration = Duration::from_secs(5);
 /// The default warm-up of a probe.
 pub const WARMUP: Duration = Duration::from_secs(1);
 /// The default rate of the first probe if the workload has none, in operations per second.
-pub const START_PER_S: f64 = 500.0;
+pub(crate) const START_PER_S: f64 = 500.0;
 /// The typical number of probes for one estimate.
 const TYPICAL_PROBES: u32 = 10;
 /// How long open operations may take after a probe's window. A probe above the highest rate always

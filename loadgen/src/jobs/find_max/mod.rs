@@ -36,7 +36,7 @@ pub const MIN_RATE_PER_S: f64 = 1.0;
 /// The highest rate that may be tried, in operations per second. No generator reaches it.
 pub const MAX_RATE_PER_S: f64 = 10_000_000.0;
 /// The highest number of estimates. With more there would not be enough probes.
-pub const MAX_REPEATS: usize = 10;
+pub(crate) const MAX_REPEATS: usize = 10;
 
 /// The factor by which the first estimate changes the rate until it has a bracket.
 const GROWTH_FACTOR: f64 = 2.0;

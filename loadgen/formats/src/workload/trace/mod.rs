@@ -65,16 +65,16 @@ pub const MAX_LINES: u64 = 50_000_000;
 pub const MAX_NAMES: usize = 100_000;
 /// The longest name of a user or a room, in bytes. Longer ones come from a quotation mark that is
 /// not closed.
-pub const MAX_NAME_BYTES: usize = 1024;
+pub(crate) const MAX_NAME_BYTES: usize = 1024;
 /// The largest offset, in seconds: a year. Larger numbers are Unix times, such as 1772368205.
-pub const MAX_OFFSET_S: u64 = 366 * 24 * 3600;
+pub(crate) const MAX_OFFSET_S: u64 = 366 * 24 * 3600;
 /// The largest message, in bytes. A request, which may have 64 KiB, must hold it and the JSON
 /// around it.
-pub const MAX_SEND_BYTES: u32 = 60 << 10;
+pub(crate) const MAX_SEND_BYTES: u32 = 60 << 10;
 /// The size of a send without a size, in bytes.
-pub const DEFAULT_SEND_BYTES: u32 = 128;
+pub(crate) const DEFAULT_SEND_BYTES: u32 = 128;
 /// The page limit, in messages, for a read or an inbox whose row has no size.
-pub const DEFAULT_PAGE: u32 = 50;
+pub(crate) const DEFAULT_PAGE: u32 = 50;
 
 /// The contents of a recording.
 #[derive(Clone, Debug, PartialEq, Eq)]

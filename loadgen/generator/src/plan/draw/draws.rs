@@ -100,7 +100,7 @@ impl Draws {
     /// Returns a gap between two arrivals in bursts, with mean 1: hyperexponential with two phases
     /// of the same weight. Its variance is [`BURSTINESS`], and over long times the number of
     /// arrivals varies as much (Cox, *Renewal Theory*, 1962).
-    pub fn burst_gap(&mut self) -> f64 {
+    pub(crate) fn burst_gap(&mut self) -> f64 {
         let short_probability =
             f64::midpoint(1.0, ((BURSTINESS - 1.0) / (BURSTINESS + 1.0)).sqrt());
         let phase_probability = if self.unit() < short_probability {
