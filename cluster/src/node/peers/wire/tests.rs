@@ -168,6 +168,53 @@ fn the_common_kinds_keep_their_bytes() {
     );
 }
 
+/// Returns the kind and the body of the frame that `encode` writes.
+fn content(encode: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    encode(&mut bytes);
+    bytes.split_off(FRAME_HEADER_BYTES)
+}
+
+/// Released replicas send and expect these bytes. Never change them: add a kind, and its bytes.
+#[test]
+fn the_newer_kinds_keep_their_bytes() {
+    let status = MemberStatus {
+        newest_kind: 23,
+        ..status()
+    };
+    let status_bytes: &[u8] =
+        b"\x31\0\0\0\x17\x01\0\0\0c\x01\0\0\0\0\0\0\0\x01\0\0\0d\x02\x09\0\0\0\0\0\0\0\
+        \x01\x01\0\0\0e\x02\x03\0\0\0a:1\x03\0\0\0b:2";
+    // Kinds 18 and 19 put a status before a greeting of a common kind.
+    for peer in [None, Some("p:1")] {
+        let plain = content(|out| hello(peer, None).encode(out));
+        let wrapped = content(|out| hello(peer, Some(status.clone())).encode(out));
+        assert_eq!(wrapped, [&[18], status_bytes, &plain].concat());
+    }
+    for (plain, wrapped) in welcomes(None).iter().zip(welcomes(Some(status))) {
+        let plain = content(|out| plain.encode(out));
+        let wrapped = content(|out| wrapped.encode(out));
+        assert_eq!(wrapped, [&[19], status_bytes, &plain].concat());
+    }
+
+    let newer = frames()
+        .into_iter()
+        .filter(|frame| !frame.is_understood(COMMON_KINDS));
+    let mut newer: Vec<Vec<u8>> = newer
+        .map(|frame| content(|out| frame.encode(out)))
+        .collect();
+    newer.sort();
+    let expected: [&[u8]; 4] = [
+        b"\x14\x07\0\0\0\0\0\0\0\x06\0\0\0\0\0\0\0",
+        b"\x15\x01",
+        b"\x16\x80\xd1\xf0\x08\0\0\0\0",
+        b"\x17",
+    ];
+    assert_eq!(newer, expected);
+    let kinds = newer.iter().map(|content| content[0]);
+    assert!(kinds.eq(20..=NEWEST_KIND), "each kind needs its bytes here");
+}
+
 #[test]
 fn a_frame_is_understood_from_its_own_kind_on() {
     for frame in frames() {
