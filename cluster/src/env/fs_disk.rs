@@ -1,9 +1,9 @@
 //! The operating system's file system.
 
 use std::any::Any;
-use std::fs::{File, OpenOptions};
+use std::fs::{DirBuilder, File, OpenOptions};
 use std::io;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
 use std::path::Path;
 
 use rustix::fs::{FallocateFlags, FlockOperation, IFlags, ioctl_getflags, ioctl_setflags};
@@ -11,6 +11,9 @@ use rustix::io::Errno;
 
 use super::{Disk, DiskFile, Space};
 
+/// Only the owner may use new directories and files. Otherwise other users could read the messages without a token.
+const DIRECTORY_MODE: u32 = 0o700;
+const FILE_MODE: u32 = 0o600;
 /// How many zeros to write at once if the file system cannot allocate blocks, in bytes.
 const ZEROS_BYTES: usize = 256 << 10;
 /// ext4 keeps up to 4,096 blocks of 4 KiB for its metadata, which not even root can allocate.
@@ -30,7 +33,7 @@ impl Disk for FsDisk {
         }
         let parent = path.parent().unwrap_or(Path::new(""));
         self.create_dir_all(parent)?;
-        match std::fs::create_dir(path) {
+        match DirBuilder::new().mode(DIRECTORY_MODE).create(path) {
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
             _ => {}
         }
@@ -58,7 +61,13 @@ impl Disk for FsDisk {
     }
 
     fn create(&self, path: &Path) -> io::Result<Box<dyn DiskFile>> {
-        Ok(Box::new(FsFile(File::create_new(path)?)))
+        let file = OpenOptions::new()
+            .read(true)
+            .write(true)
+            .create_new(true)
+            .mode(FILE_MODE)
+            .open(path)?;
+        Ok(Box::new(FsFile(file)))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -84,6 +93,7 @@ impl Disk for FsDisk {
             .write(true)
             .create(true)
             .truncate(false)
+            .mode(FILE_MODE)
             .open(path)?;
         // The lock belongs to the open file. It ends when the file is closed, at the latest with the
         // process.
@@ -178,7 +188,21 @@ fn write_zeros(file: &File, mut from: u64, to: u64) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
     use super::*;
+
+    #[test]
+    fn new_directories_and_files_are_for_their_owner_only() {
+        let root = tempfile::tempdir().unwrap();
+        let path = |name| root.path().join(name);
+        FsDisk.create_dir_all(&path("data/log")).unwrap();
+        FsDisk.create(&path("data/log/segment")).unwrap();
+        FsDisk.lock(&path("data/lock")).unwrap();
+        let mode = |name| path(name).metadata().unwrap().permissions().mode() & 0o777;
+        let modes = ["data", "data/log", "data/log/segment", "data/lock"].map(mode);
+        assert_eq!(modes, [0o700, 0o700, 0o600, 0o600]);
+    }
 
     #[test]
     fn root_keeps_all_free_space_of_a_file_system_without_reserved_blocks() {
