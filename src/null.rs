@@ -84,6 +84,7 @@ async fn serve(address: SocketAddr, access: Access) -> Result<Exit, Failure> {
     http::serve_over(
         Arc::new(TcpTransport),
         access,
+        None,
         listener,
         Arc::new(Null::new(url)),
         HttpOptions::default(),

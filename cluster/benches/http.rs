@@ -32,7 +32,7 @@ fn runtime() -> Runtime {
 
 /// Returns the text of a request.
 fn request(method: &str, path: &str, body: &str) -> String {
-    let mut text = format!("{method} {path} HTTP/1.1\r\nhost: bench\r\n");
+    let mut text = format!("{method} {path} HTTP/1.1\r\nhost: localhost\r\n");
     if !body.is_empty() {
         let length = body.len();
         write!(

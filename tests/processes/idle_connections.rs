@@ -38,7 +38,7 @@ async fn ten_thousand_idle_connections_do_not_stop_other_clients() {
         let connecting = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(&address));
         let mut stream = connecting.await.expect("in time").expect("it accepts");
         if number % 2 == 1 {
-            let half = b"POST /v1/users HTTP/1.1\r\nhost: a\r\ncontent-le";
+            let half = b"POST /v1/users HTTP/1.1\r\nhost: localhost\r\ncontent-le";
             stream.write_all(half).await.expect("it exists");
         }
         idle.push(stream);

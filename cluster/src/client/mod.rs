@@ -20,7 +20,9 @@ use serde::de::DeserializeOwned;
 pub use server::{CONNECT_TIMEOUT, Server, UrlError};
 use tokio::time::timeout;
 
-use crate::http::api::{DigestAnswer, MemberWanted, NewLeader, NodeStatus, Problem, TIME_HEADER};
+use crate::http::api::{
+    DigestAnswer, MemberWanted, NEW_MEMBER_HEADER, NewLeader, NodeStatus, Problem, TIME_HEADER,
+};
 use crate::raft::{LogIndex, NodeId};
 use crate::tls::ClientCerts;
 
@@ -157,6 +159,22 @@ impl ReplicaClient {
         answer.map(drop)
     }
 
+    /// Like [`put_member`](Self::put_member), but fails if the id belongs to a voter, or to a learner at another address.
+    pub async fn put_new_member(
+        &self,
+        url: &str,
+        id: NodeId,
+        wanted: &MemberWanted,
+    ) -> Result<(), AskError> {
+        let (path, body) = (format!("/v1/members/{id}"), to_json(wanted));
+        let mut headers = HeaderMap::new();
+        headers.insert(NEW_MEMBER_HEADER, HeaderValue::from_static("true"));
+        let answer = self
+            .ask_with_headers(Method::PUT, url, &path, headers, Some(body))
+            .await;
+        answer.map(drop)
+    }
+
     /// Removes a member.
     pub async fn remove_member(&self, url: &str, id: NodeId) -> Result<(), AskError> {
         let path = format!("/v1/members/{id}");
@@ -194,8 +212,20 @@ impl ReplicaClient {
         path: &str,
         json: Option<Vec<u8>>,
     ) -> Result<(HeaderMap, Bytes), AskError> {
+        self.ask_with_headers(method, url, path, HeaderMap::new(), json)
+            .await
+    }
+
+    async fn ask_with_headers(
+        &self,
+        method: Method,
+        url: &str,
+        path: &str,
+        headers: HeaderMap,
+        json: Option<Vec<u8>>,
+    ) -> Result<(HeaderMap, Bytes), AskError> {
         // A boxed future keeps the futures of all callers small.
-        let asking = Box::pin(self.exchange(method.clone(), url, path, json));
+        let asking = Box::pin(self.exchange(method.clone(), url, path, headers, json));
         let limit = distance::limit_at(url, self.limit);
         let answer = timeout(limit, asking).await;
         answer
@@ -212,12 +242,14 @@ impl ReplicaClient {
         method: Method,
         url: &str,
         path: &str,
+        headers: HeaderMap,
         json: Option<Vec<u8>>,
     ) -> Result<(HeaderMap, Bytes), Cause> {
         let server = Server::with(url, self.certs.as_ref());
         let server = server.map_err(|error| Cause::NotSent(error.to_string()))?;
         let mut request = server.request(path);
         *request.method_mut() = method;
+        request.headers_mut().extend(headers);
         if let Some(json) = json {
             request
                 .headers_mut()

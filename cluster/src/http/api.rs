@@ -14,6 +14,8 @@ pub(crate) const FORWARD_HEADER: &str = "telegraft-forward";
 pub(crate) const FORWARDED_HEADER: &str = "telegraft-forwarded";
 /// The longest time that the client waits, in milliseconds. It can only lower the server's deadline.
 pub(crate) const TIMEOUT_HEADER: &str = "telegraft-timeout";
+/// Makes `PUT /v1/members/{node_id}` fail if the id belongs to a voter, or to a learner at another address.
+pub(crate) const NEW_MEMBER_HEADER: &str = "telegraft-new-member";
 /// The header of the answer to `/v1/status` that has the time of the replica's machine, in microseconds since 1970.
 pub(crate) const TIME_HEADER: &str = "telegraft-time-us";
 /// The key of a write, `<session_id>/<sequence>`. A write with a key is applied once, however often it is

@@ -63,6 +63,9 @@ pub enum MemberChange {
         voter: bool,
         /// A member that this one replaces. It is removed in the same step.
         replaces: Option<NodeId>,
+        /// Whether to refuse an id that belongs to a voter, or to a learner at another address. ⚠ Without this, two
+        /// operators who add a replica at once can both promote the same one, and both remove the member that it replaces.
+        is_new: bool,
     },
     /// Removes a member.
     Remove {
@@ -109,6 +112,17 @@ pub enum ChangeRefused {
         id: NodeId,
         /// How many entries it lacks.
         entries: LogIndex,
+    },
+    /// A voter has the id of a new member.
+    #[error("replica {0} is already a voter: a new replica needs a new ID")]
+    AlreadyVoter(NodeId),
+    /// A learner at another address has the id of a new member.
+    #[error("replica {id} is a learner at {peer}: a new replica needs a new ID")]
+    OtherLearner {
+        /// The learner.
+        id: NodeId,
+        /// The learner's address.
+        peer: String,
     },
     /// Another member has this address.
     #[error("replica {0} has this address")]

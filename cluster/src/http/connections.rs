@@ -226,7 +226,7 @@ impl Server {
             u128::from(now.saturating_sub(since)) >= limit.as_millis()
         };
         let closed = close(&open, |phase, stage, since| match stage {
-            Stage::Idle if phase.is_link() => over(idle_link, since),
+            Stage::Idle | Stage::Resting if phase.is_link() => over(idle_link, since),
             Stage::Idle | Stage::Resting => over(idle, since),
             Stage::Head => over(options.head_timeout, since),
             Stage::Answering | Stage::Streaming => over(options.idle_timeout, since),

@@ -14,12 +14,19 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::header::{CONTENT_TYPE, HOST, HeaderName, HeaderValue, LOCATION, RETRY_AFTER};
+use hyper::header::{
+    AUTHORIZATION, CONNECTION, CONTENT_TYPE, HOST, HeaderName, HeaderValue, LOCATION, RETRY_AFTER,
+    SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_VERSION, UPGRADE,
+};
 use hyper::http::request::Parts;
+use hyper::upgrade::{OnUpgrade, Upgraded};
 use hyper::{Request, Response, StatusCode};
 use tokio::time::{Instant, timeout_at};
+use tokio_tungstenite::tungstenite::handshake::client::generate_key;
 
-use super::api::{FORWARDED_HEADER, IDEMPOTENCY_HEADER, TIMEOUT_HEADER};
+use super::api::{
+    FORWARDED_HEADER, IDEMPOTENCY_HEADER, NEW_MEMBER_HEADER, Problem, TIMEOUT_HEADER,
+};
 use super::departure::Departure;
 use super::descriptor_budget::DescriptorBudget;
 use super::outgoing::Outgoing;
@@ -28,11 +35,11 @@ use super::reply::{LEADER, Reply};
 use crate::env::Transport;
 use destination::Destination;
 use link::Link;
-pub(super) use pool::MIN_LINK_TIMEOUT;
 use pool::{Checkout, ConnectError, LinkPool};
+pub(super) use pool::{MAX_IDLE_TIME, MIN_LINK_TIMEOUT};
 
 /// How long to keep waiting for the leader's answer after the leader's own deadline.
-const MARGIN: Duration = Duration::from_secs(1);
+pub(super) const MARGIN: Duration = Duration::from_secs(1);
 /// The longest wait for a connection when descriptors are short. The leader's admission control
 /// cannot see this queue, so a long one could stay full of abandoned writes.
 const MAX_LINK_WAIT: Duration = Duration::from_millis(300);
@@ -44,7 +51,7 @@ const MAX_ANSWER_BYTES: usize = 64 << 10;
 pub(super) const FORWARDED: HeaderName = HeaderName::from_static(FORWARDED_HEADER);
 
 /// Forwards requests, and keeps connections to the leader.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Forwarder {
     scheme: &'static str,
     pool: Arc<LinkPool>,
@@ -90,30 +97,78 @@ impl Forwarder {
         deadline: Duration,
         departure: &Departure,
     ) -> Result<Reply, Failure> {
+        let mut request = Request::new(Full::new(body));
+        *request.method_mut() = head.method.clone();
+        let path = head.uri.path_and_query().cloned();
+        *request.uri_mut() = path.map(hyper::Uri::from).unwrap_or_default();
+        // ⚠ The leader checks the client's own token again. A forwarded request has no extra rights.
+        for name in [
+            "authorization",
+            "content-type",
+            IDEMPOTENCY_HEADER,
+            NEW_MEMBER_HEADER,
+            TIMEOUT_HEADER,
+        ] {
+            if let Some(value) = head.headers.get(name) {
+                request
+                    .headers_mut()
+                    .insert(HeaderName::from_static(name), value.clone());
+            }
+        }
+        self.exchange(url, request, deadline, departure).await
+    }
+
+    /// Turns a link to the leader at `url` into a WebSocket, whose sends have this deadline. No send has been written
+    /// yet, so each failure is a 503.
+    pub(super) async fn open_socket(
+        &self,
+        url: &str,
+        deadline: Duration,
+        authorization: Option<HeaderValue>,
+    ) -> Result<Upgraded, Failure> {
+        let mut request = Request::get("/v1/socket")
+            .header(CONNECTION, "upgrade")
+            .header(UPGRADE, "websocket")
+            .header(SEC_WEBSOCKET_VERSION, "13")
+            .header(SEC_WEBSOCKET_KEY, generate_key())
+            .header(TIMEOUT_HEADER, deadline.as_millis().to_string());
+        if let Some(authorization) = authorization {
+            request = request.header(AUTHORIZATION, authorization);
+        }
+        let request = request
+            .body(Full::default())
+            .expect("the path and the headers are valid");
+        let reply = self
+            .exchange(url, request, deadline, &Departure::default())
+            .await;
+        let mut reply = reply.map_err(Failure::with_known_outcome)?;
+        let Some(upgrade) = reply.extensions_mut().remove::<OnUpgrade>() else {
+            let status = reply.status();
+            let problem = serde_json::from_slice::<Problem>(&reply.body_mut().next_frame());
+            let why = problem.map_or(status.to_string(), |problem| problem.detail);
+            return Err(unreachable(url, &format!("it refuses a WebSocket: {why}")));
+        };
+        upgrade
+            .await
+            .map_err(|error| unreachable(url, &error.to_string()))
+    }
+
+    async fn exchange(
+        &self,
+        url: &str,
+        mut request: Request<Full<Bytes>>,
+        deadline: Duration,
+        departure: &Departure,
+    ) -> Result<Reply, Failure> {
         let scheme = self.scheme;
         let Some(address) = url.strip_prefix(scheme) else {
             return Err(unreachable(url, &format!("its address is not {scheme}")));
         };
         let host = HeaderValue::try_from(address)
             .map_err(|_| unreachable(url, "its address is not a URL"))?;
-        let mut request = Request::new(Full::new(body));
-        *request.method_mut() = head.method.clone();
-        let path = head.uri.path_and_query().cloned();
-        *request.uri_mut() = path.map(hyper::Uri::from).unwrap_or_default();
         let headers = request.headers_mut();
         headers.insert(HOST, host);
         headers.insert(FORWARDED, HeaderValue::from_static("1"));
-        // ⚠ The leader checks the client's own token again. A forwarded request has no extra rights.
-        for name in [
-            "authorization",
-            "content-type",
-            IDEMPOTENCY_HEADER,
-            TIMEOUT_HEADER,
-        ] {
-            if let Some(value) = head.headers.get(name) {
-                headers.insert(HeaderName::from_static(name), value.clone());
-            }
-        }
         let exchange = Exchange {
             pool: &self.pool,
             url,
@@ -222,6 +277,10 @@ impl Exchange<'_> {
                     });
             }
         };
+        if answer.status() == StatusCode::SWITCHING_PROTOCOLS {
+            // The link has become a WebSocket, so it does not return to the pool.
+            return Ok(Attempt::Answered(answer.map(|_| Outgoing::default())));
+        }
         let (mut parts, body) = answer.into_parts();
         let body = Limited::new(body, MAX_ANSWER_BYTES)
             .collect()
@@ -242,11 +301,11 @@ impl Exchange<'_> {
     }
 }
 
-fn unanswered(detail: String) -> Failure {
+pub(super) fn unanswered(detail: String) -> Failure {
     Failure::new(problem::UNANSWERED, detail)
 }
 
-fn unreachable(url: &str, why: &str) -> Failure {
+pub(super) fn unreachable(url: &str, why: &str) -> Failure {
     Failure::new(
         problem::LEADER_UNREACHABLE,
         format!("the leader at {url} cannot be reached: {why}"),

@@ -1,9 +1,10 @@
 //! Access control for the server. With certificates, a client needs TLS and a token.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use hyper::Uri;
 use hyper::header::{AUTHORIZATION, HeaderMap, HeaderValue};
 use tokio::io::{AsyncWriteExt, copy, sink};
 use tokio::net::TcpStream;
@@ -31,16 +32,38 @@ pub struct Access {
 }
 
 /// Checks connections and requests. Without certificates, it refuses only foreign web pages.
-#[derive(Debug)]
-pub(super) struct Guard(pub(super) Access);
+#[derive(Debug, Default)]
+pub(super) struct Guard {
+    access: Access,
+    /// The names that the header `Host` may have, besides IP addresses and `localhost`; none if it may have any.
+    host_names: Option<Vec<String>>,
+}
 
 impl Guard {
+    /// Guards a server that listens on `listening`, and tells clients the URL `advertised`.
+    pub(super) fn new(mut access: Access, listening: IpAddr, advertised: Option<&str>) -> Self {
+        // A foreign page has no token. A server beyond loopback is open to everybody, under names that it cannot know.
+        let checks_host = access.certs.is_none() && listening.to_canonical().is_loopback();
+        // A URL with a path is no origin, but it has a host.
+        let uri = advertised.and_then(|url| url.parse::<Uri>().ok());
+        let names = access
+            .origins
+            .iter()
+            .map(Origin::host)
+            .chain(uri.as_ref().and_then(Uri::host));
+        let host_names = checks_host.then(|| names.map(str::to_owned).collect());
+        access
+            .origins
+            .extend(advertised.and_then(|url| url.parse().ok()));
+        Guard { access, host_names }
+    }
+
     pub(super) fn is_on(&self) -> bool {
         self.certs().is_some()
     }
 
     pub(super) fn certs(&self) -> Option<&ReplicaCerts> {
-        self.0.certs.as_ref()
+        self.access.certs.as_ref()
     }
 
     /// Makes the TLS handshake on a new connection. A client of plain HTTP learns why it is refused.
@@ -68,16 +91,19 @@ impl Guard {
         Err(io::Error::other("the client does not speak TLS"))
     }
 
-    /// Refuses a request whose origin or token does not allow its route. `local` is the server's end of the connection.
+    /// Refuses a request whose host, origin or token does not allow its route. `local` is the server's end of the connection.
     pub(super) fn check(
         &self,
         route: Route,
         headers: &HeaderMap,
         local: SocketAddr,
     ) -> Result<(), Failure> {
-        // Checking reads would stop no attack: a browser sends no `Origin` when a page reads from its own host name.
+        if let Some(names) = &self.host_names {
+            origin::check_host(headers, names)?;
+        }
+        // Without CORS headers, a browser lets no page read from another origin.
         if matches!(route, Route::Write(_) | Route::Change(_) | Route::Socket) {
-            origin::check(headers, local, &self.0.origins, self.certs())?;
+            origin::check(headers, local, &self.access.origins, self.certs())?;
         }
         if !self.is_on() {
             return Ok(());
@@ -123,4 +149,53 @@ impl Guard {
 
 pub(super) fn no_token(detail: &'static str) -> Failure {
     Failure::new(problem::UNAUTHORIZED, detail)
+}
+
+#[cfg(test)]
+mod tests {
+    use hyper::header::HOST;
+
+    use super::*;
+
+    fn accepts(listening: &str, host: &str) -> bool {
+        let access = Access {
+            origins: vec!["https://proxy.example".parse().unwrap()],
+            certs: None,
+        };
+        let local: SocketAddr = listening.parse().unwrap();
+        let guard = Guard::new(access, local.ip(), Some("http://Own.example:80/chat"));
+        let headers = HeaderMap::from_iter([(HOST, host.parse().unwrap())]);
+        guard.check(Route::Status, &headers, local).is_ok()
+    }
+
+    #[test]
+    fn a_server_on_loopback_accepts_only_addresses_and_its_own_names() {
+        for listening in ["127.0.0.1:8351", "[::1]:8351", "[::ffff:127.0.0.1]:8351"] {
+            for own in [
+                "127.0.0.1:8351",
+                "192.0.2.1",
+                "[::1]",
+                "[::1]:1",
+                "LocalHost:9",
+                "own.example:8351",
+                "proxy.example",
+            ] {
+                assert!(accepts(listening, own), "{own}");
+            }
+            for foreign in [
+                "",
+                "other.example:8351",
+                "localhost.example",
+                "127.0.0.1.example",
+                "a.proxy.example",
+            ] {
+                assert!(!accepts(listening, foreign), "{foreign}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_server_beyond_loopback_accepts_every_host() {
+        assert!(accepts("0.0.0.0:8351", "other.example"));
+    }
 }

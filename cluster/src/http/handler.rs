@@ -18,7 +18,7 @@ use super::departure::{Departure, FinWatch};
 use super::descriptor_budget::DescriptorBudget;
 use super::draining::Draining;
 use super::forward::{FORWARDED, Forwarder, redirect};
-use super::guard::{Access, Guard};
+use super::guard::Guard;
 use super::headers::{self, RequestHeaders};
 use super::limits::{HttpOptions, MAX_URI_BYTES};
 use super::metrics::{self, Counters};
@@ -34,6 +34,7 @@ use super::{action, answer, members};
 use crate::chat::{Action, SessionKey};
 use crate::descriptors::Budget;
 use crate::env::Transport;
+use crate::raft::NodeId;
 
 /// Handles the requests of all connections.
 pub(super) struct Handler {
@@ -56,7 +57,7 @@ impl Handler {
         backend: Arc<dyn AnyBackend>,
         options: HttpOptions,
         to_leader: Arc<dyn Transport>,
-        access: Access,
+        guard: Guard,
         file_limit: u64,
     ) -> Self {
         let files_per_link = to_leader.descriptors_per_connection();
@@ -71,7 +72,7 @@ impl Handler {
             counters: Counters::default(),
             draining: Draining::default(),
             sockets: Sockets::new(options.max_connections),
-            guard: Guard(access),
+            guard,
             forwarder: Forwarder::new(options.connect_timeout, to_leader, Arc::clone(&descriptors)),
             descriptors,
             bodies: RequestBodies::new(options.body_timeout),
@@ -195,6 +196,7 @@ impl Handler {
                     // The guard has refused a wrong token.
                     needs_token: self.guard.is_on() && !head.headers.contains_key(AUTHORIZATION),
                     send_deadline: self.deadline(&headers),
+                    is_relay: headers.forwarded,
                 };
                 self.sockets.accept(head, handshake)
             }
@@ -274,7 +276,7 @@ impl Handler {
         headers: &RequestHeaders,
         bytes: Bytes,
     ) -> Result<Reply, Failure> {
-        let change = members::parse(target, &bytes)?;
+        let change = members::parse(target, &bytes, headers.new_member)?;
         let deadline = self.deadline(headers);
         match self.backend.change_members(change, deadline).await {
             Ok(()) => Ok(reply::no_content()),
@@ -286,8 +288,15 @@ impl Handler {
         }
     }
 
+    /// Returns the leader's id and URL.
+    pub(super) fn reachable_leader(&self) -> Result<(NodeId, String), Failure> {
+        let leader = self.backend.leader().ok_or(Refusal::NoLeader)?;
+        let no_url = || Failure::no_leader("the leader's address is not known yet");
+        Ok((leader.id, leader.url.ok_or_else(no_url)?))
+    }
+
     /// Forwards a request that only the leader can carry out.
-    pub(super) async fn pass_to_leader(
+    async fn pass_to_leader(
         &self,
         head: &Parts,
         headers: &RequestHeaders,
@@ -296,23 +305,16 @@ impl Handler {
         departure: &Departure,
     ) -> Result<Reply, Failure> {
         if headers.forwarded {
-            return Err(Failure::not_leader(
-                "the request was forwarded to this replica, which does not lead",
-            ));
+            return Err(Failure::forwarded_to_follower());
         }
-        let Some(leader) = self.backend.leader() else {
-            return Err(Refusal::NoLeader.into());
-        };
-        let Some(url) = &leader.url else {
-            return Err(Failure::no_leader("the leader's address is not known yet"));
-        };
+        let (_, url) = self.reachable_leader()?;
         if headers.never_forward {
-            return redirect(url, &head.uri);
+            return redirect(&url, &head.uri);
         }
         // ⚠ Forward only once. If no answer comes, the leader may have proposed the write all the same. Only the client
         // can safely send it again, with its key.
         self.forwarder
-            .forward(url, head, bytes, deadline, departure)
+            .forward(&url, head, bytes, deadline, departure)
             .await
     }
 }

@@ -6,7 +6,9 @@ use hyper::Version;
 use hyper::header::{CONTENT_TYPE, EXPECT, HOST, HeaderMap, HeaderValue};
 use hyper::http::request::Parts;
 
-use super::api::{FORWARD_HEADER, FORWARDED_HEADER, IDEMPOTENCY_HEADER, TIMEOUT_HEADER};
+use super::api::{
+    FORWARD_HEADER, FORWARDED_HEADER, IDEMPOTENCY_HEADER, NEW_MEMBER_HEADER, TIMEOUT_HEADER,
+};
 use super::number::parse_bounded;
 use super::problem::{self, Failure, quote};
 use crate::chat::SessionKey;
@@ -19,6 +21,8 @@ pub(super) struct RequestHeaders {
     pub(super) forwarded: bool,
     /// Whether the client wants a redirect instead of forwarding.
     pub(super) never_forward: bool,
+    /// Whether a change of members is meant for a replica that is not a voter yet.
+    pub(super) new_member: bool,
     /// The client's own deadline.
     pub(super) timeout: Option<Duration>,
     content_type: Option<HeaderValue>,
@@ -39,6 +43,16 @@ impl RequestHeaders {
                 TIMEOUT_HEADER => headers.timeout.replace(milliseconds(value)?).is_some(),
                 FORWARDED_HEADER => {
                     headers.forwarded = true;
+                    false
+                }
+                NEW_MEMBER_HEADER => {
+                    if value != "true" {
+                        return Err(Failure::bad_request(format!(
+                            "{NEW_MEMBER_HEADER} is {}: it takes `true` only",
+                            quote(&String::from_utf8_lossy(value.as_bytes()))
+                        )));
+                    }
+                    headers.new_member = true;
                     false
                 }
                 FORWARD_HEADER => {

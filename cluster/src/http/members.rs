@@ -13,8 +13,8 @@ use crate::raft::NodeId;
 /// The longest address of a member, in bytes. The longest name of a host and a port fit.
 const MAX_ADDRESS_BYTES: usize = 260;
 
-/// Parses and checks the body of a change.
-pub(super) fn parse(target: Target, body: &Bytes) -> Result<MemberChange, Failure> {
+/// Parses and checks the body of a change. `is_new` is that of [`MemberChange::Put`].
+pub(super) fn parse(target: Target, body: &Bytes, is_new: bool) -> Result<MemberChange, Failure> {
     let text = text(body)?;
     Ok(match target {
         Target::PutMember(id) => {
@@ -38,6 +38,7 @@ pub(super) fn parse(target: Target, body: &Bytes) -> Result<MemberChange, Failur
                 peer,
                 voter,
                 replaces,
+                is_new,
             }
         }
         Target::RemoveMember(id) => {
@@ -95,6 +96,9 @@ impl From<ChangeRefused> for Failure {
             | ChangeRefused::CannotLead(_)
             | ChangeRefused::TransferTimedOut(_)
             | ChangeRefused::TooMany => problem::CHANGE_REFUSED,
+            ChangeRefused::AlreadyVoter(_) | ChangeRefused::OtherLearner { .. } => {
+                problem::ID_TAKEN
+            }
             ChangeRefused::WrongPeer { .. } => problem::WRONG_PEER,
             ChangeRefused::Unknown => problem::CHANGE_UNANSWERED,
             ChangeRefused::Unsupported => problem::NOT_FOUND,

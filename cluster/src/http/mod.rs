@@ -90,16 +90,17 @@ pub(crate) use read_answer::MAX_READY_BYTES;
 pub use read_answer::{MessageStream, ReadAnswer, ReadResult};
 pub use refusal::Refusal;
 pub use simulated::SimServer;
-pub use socket::MAX_SOCKET_FORWARDS;
 
 use std::future::Future;
 use std::io::Result;
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use tokio::net::TcpListener;
 
 use crate::descriptors;
 use crate::env::{BoxFuture, TcpTransport, Transport};
+use guard::Guard;
 use handler::Handler;
 
 /// Serves `backend` to clients until `shutdown` completes and the open requests are answered.
@@ -115,6 +116,7 @@ pub fn serve<B: Backend>(
     serve_over(
         Arc::new(TcpTransport),
         Access::default(),
+        None,
         listener,
         backend,
         options,
@@ -123,14 +125,20 @@ pub fn serve<B: Backend>(
 }
 
 /// Like [`serve`], but forwards requests to the leader over `transport`, and `access` says who may use it.
+/// `advertised` is the URL that its clients are told.
 pub fn serve_over<B: Backend>(
     transport: Arc<dyn Transport>,
     access: Access,
+    advertised: Option<&str>,
     listener: TcpListener,
     backend: Arc<B>,
     options: HttpOptions,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> BoxFuture<'static, Result<()>> {
-    let handler = Handler::new(backend, options, transport, access, descriptors::raise());
+    let listening = listener
+        .local_addr()
+        .map_or(Ipv4Addr::LOCALHOST.into(), |address| address.ip());
+    let guard = Guard::new(access, listening, advertised);
+    let handler = Handler::new(backend, options, transport, guard, descriptors::raise());
     connections::serve(listener, handler, Box::pin(shutdown))
 }

@@ -1,10 +1,11 @@
-//! The web pages that may open a socket or change something.
+//! The web pages that may use the server.
 //!
 //! A browser lets any page open a WebSocket or send a POST to any address, and only tells the server the page's origin.
 //! So the server must refuse foreign pages, or any page could write to a cluster on its visitor's machine.
+//! A page can also point its own name at that machine (DNS rebinding), and then read. Only the header `Host` reveals that.
 
 use std::fmt;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
 
 use hyper::Uri;
@@ -25,6 +26,12 @@ pub struct Origin {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("an origin has a scheme, a host and perhaps a port, as http://localhost:8000")]
 pub struct InvalidOrigin;
+
+impl Origin {
+    pub(super) fn host(&self) -> &str {
+        &self.host
+    }
+}
 
 impl FromStr for Origin {
     type Err = InvalidOrigin;
@@ -86,6 +93,34 @@ pub(super) fn check(
         }
     }
     Ok(())
+}
+
+/// Refuses a request whose `Host` is neither an IP address, `localhost` nor one of `names`. The port does not matter, so
+/// that tunnels work. A request of HTTP/1.0 may lack the header, which no browser omits.
+pub(super) fn check_host(headers: &HeaderMap, names: &[String]) -> Result<(), Failure> {
+    let Some(value) = headers.get(HOST) else {
+        return Ok(());
+    };
+    let text = String::from_utf8_lossy(value.as_bytes());
+    // An IPv6 address without a port ends with a bracket.
+    let host = match text.rsplit_once(':') {
+        Some((host, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => host,
+        _ => &text,
+    };
+    if host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
+        || host.eq_ignore_ascii_case("localhost")
+        || names.iter().any(|name| host.eq_ignore_ascii_case(name))
+    {
+        return Ok(());
+    }
+    Err(Failure::new(
+        problem::FOREIGN_HOST,
+        format!(
+            "the host {} is neither an IP address, localhost nor this replica's advertised name. \
+             Behind a proxy, list the proxy's origin in --allow-origin",
+            quote(host)
+        ),
+    ))
 }
 
 /// Whether `origin` has the address `local`. Some libraries write `http` for a socket with TLS, too.

@@ -53,6 +53,11 @@ pub(super) const FOREIGN_ORIGIN: Kind = kind(
     "foreign-origin",
     "Pages from this origin may not open a socket or change anything",
 );
+pub(super) const FOREIGN_HOST: Kind = kind(
+    403,
+    "foreign-host",
+    "This replica does not serve this host name",
+);
 pub(super) const NOT_FOUND: Kind = kind(404, "not-found", "This path does not exist");
 const NO_SUCH_USER: Kind = kind(404, "no-such-user", "There is no such user");
 const NO_SUCH_ROOM: Kind = kind(404, "no-such-room", "There is no such room");
@@ -69,6 +74,11 @@ pub(super) const REQUEST_TIMEOUT: Kind = kind(
 pub(super) const NO_SUCH_NODE: Kind = kind(404, "no-such-node", "There is no such node");
 const NAME_TAKEN: Kind = kind(409, "name-taken", "That name is taken");
 pub(super) const WRONG_PEER: Kind = kind(409, "wrong-peer", "The new member is not at its address");
+pub(super) const ID_TAKEN: Kind = kind(
+    409,
+    "id-taken",
+    "Another member has this id; nothing was done",
+);
 pub(super) const CHANGE_REFUSED: Kind = kind(
     409,
     "change-refused",
@@ -175,7 +185,7 @@ pub(super) const CHANGE_UNANSWERED: Kind = kind(
 );
 
 /// An error that ends a request: a kind of problem, and what was wrong with this request.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Failure {
     kind: Kind,
     detail: Cow<'static, str>,
@@ -185,7 +195,7 @@ pub(super) struct Failure {
 }
 
 /// A header of an error response that tells the client what the server would accept.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Acceptable {
     Methods(&'static str),
     /// The supported WebSocket version. RFC 6455 requires this header, in section 4.4.
@@ -230,12 +240,25 @@ impl Failure {
         Failure::new(NO_LEADER, detail)
     }
 
-    pub(super) fn not_leader(detail: &'static str) -> Self {
+    pub(super) fn forwarded_to_follower() -> Self {
+        let detail = "the request was forwarded to this replica, which does not lead";
         Failure::new(NOT_LEADER, detail)
     }
 
     pub(super) fn overloaded(detail: &'static str) -> Self {
         Failure::new(OVERLOADED, detail)
+    }
+
+    /// Turns a 504 into a 503, for a request to the leader that carried no write.
+    pub(super) fn with_known_outcome(mut self) -> Self {
+        if self.kind.status == UNANSWERED.status {
+            self.kind = LEADER_UNREACHABLE;
+        }
+        self
+    }
+
+    pub(super) fn detail(&self) -> &str {
+        &self.detail
     }
 
     /// Returns the status and the problem document.

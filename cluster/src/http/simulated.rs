@@ -6,8 +6,9 @@ use std::{fmt, io};
 use tokio::io::duplex;
 
 use super::connections::Server;
+use super::guard::Guard;
 use super::handler::Handler;
-use super::{Access, Backend, HttpOptions};
+use super::{Backend, HttpOptions};
 use crate::env::{BoxFuture, Stream, Transport};
 
 /// The buffer of a connection in each direction, like that of a TCP socket.
@@ -32,7 +33,7 @@ impl SimServer {
             backend,
             HttpOptions::default(),
             to_leader,
-            Access::default(),
+            Guard::default(),
             file_limit,
         );
         SimServer(Server::new(handler))

@@ -18,7 +18,7 @@ use super::settings::process::RunOptions;
 use super::shared::metrics::LastingCounters;
 use super::start::{ClusterName, Running, start_as};
 use crate::env::{BoxFuture, Env, TcpAccept};
-use crate::http::{self, Access, HttpOptions, Origin};
+use crate::http::{self, Access, HttpOptions};
 use crate::log::{Identity, IdentityError, descends_from};
 
 /// How long a stopping leader may take to transfer its leadership.
@@ -157,7 +157,7 @@ async fn run_once(
     http: &Handle,
     running: Running,
     listener: TcpListener,
-    mut access: Access,
+    access: Access,
     shutdown: &mut BoxFuture<'static, ()>,
 ) -> Result<End, NodeError> {
     let Running { node, mut actors } = running;
@@ -165,15 +165,12 @@ async fn run_once(
     tracing::info!(id = node.0.context.id, ?listening, "the replica is up");
 
     let context = &node.0.context;
-    let advertised = context
-        .shared
-        .url(context.id)
-        .and_then(|url| url.parse::<Origin>().ok());
-    access.origins.extend(advertised);
+    let advertised = context.shared.url(context.id);
     let (stop_http, http_stopped) = oneshot::channel::<()>();
     let mut server = http.spawn(http::serve_over(
         Arc::clone(&env.transport),
         access,
+        advertised.as_deref(),
         listener,
         Arc::new(node.clone()),
         HttpOptions::default(),

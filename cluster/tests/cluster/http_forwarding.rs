@@ -66,7 +66,7 @@ async fn forwarded_writes_and_their_answers_are_unchanged() {
 
     leader.writes(Ok(Outcome::Joined));
     client
-        .send("PUT /v1/rooms/1/members/2 HTTP/1.1\r\nhost: a\r\n\r\n")
+        .send("PUT /v1/rooms/1/members/2 HTTP/1.1\r\nhost: localhost\r\n\r\n")
         .await;
     assert_eq!(client.receive().await.status, 204);
 

@@ -117,14 +117,14 @@ async fn the_null_system_behaves_like_a_leader() {
     );
     assert_eq!(server.get("/v1/digest").await.status, 200);
     let session = server
-        .send("POST /v1/sessions HTTP/1.1\r\nhost: a\r\n\r\n")
+        .send("POST /v1/sessions HTTP/1.1\r\nhost: localhost\r\n\r\n")
         .await;
     assert_eq!(session.json()["session_id"], 1);
 
     let reply = server.post("/v1/users", r#"{"name":"Bob"}"#).await;
     assert_eq!(reply.json(), json!({"user_id": 2}));
     for _ in 0..2 {
-        let join = "PUT /v1/rooms/1/members/2 HTTP/1.1\r\nhost: a\r\n\r\n";
+        let join = "PUT /v1/rooms/1/members/2 HTTP/1.1\r\nhost: localhost\r\n\r\n";
         assert_eq!(server.send(join).await.status, 204);
     }
     let members = server.get("/v1/rooms/1/members?after=1").await;

@@ -140,11 +140,11 @@ async fn every_answer_names_the_leader() {
     let backend = Fake::new();
     let server = Server::start(&backend).await;
     for request in [
-        "GET /healthz HTTP/1.1\r\nhost: a\r\n\r\n",
-        "GET /v1/status HTTP/1.1\r\nhost: a\r\n\r\n",
-        "GET /nowhere HTTP/1.1\r\nhost: a\r\n\r\n",
-        "DELETE /v1/users HTTP/1.1\r\nhost: a\r\n\r\n",
-        "PUT /v1/rooms/1/members/2 HTTP/1.1\r\nhost: a\r\n\r\n",
+        "GET /healthz HTTP/1.1\r\nhost: localhost\r\n\r\n",
+        "GET /v1/status HTTP/1.1\r\nhost: localhost\r\n\r\n",
+        "GET /nowhere HTTP/1.1\r\nhost: localhost\r\n\r\n",
+        "DELETE /v1/users HTTP/1.1\r\nhost: localhost\r\n\r\n",
+        "PUT /v1/rooms/1/members/2 HTTP/1.1\r\nhost: localhost\r\n\r\n",
         "nonsense\r\n\r\n",
     ] {
         *backend.leader.lock().unwrap() = None;

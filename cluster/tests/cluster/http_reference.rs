@@ -76,7 +76,7 @@ async fn the_page_lists_the_routes_of_the_router() {
     let mut routes = BTreeSet::new();
     for path in reference::paths_of_the_router() {
         let example = path.replace("{}", "1");
-        let request = format!("BREW {example} HTTP/1.1\r\nhost: a\r\n\r\n");
+        let request = format!("BREW {example} HTTP/1.1\r\nhost: localhost\r\n\r\n");
         let reply = server.send(request).await;
         let methods = reply.header("allow").expect("each path has methods");
         for method in methods.split(", ").filter(|method| *method != "HEAD") {
@@ -165,7 +165,7 @@ async fn the_examples_work_and_their_answers_have_the_documented_fields() {
 
     // The chat's own refusals.
     let mut refusals: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
-    let put = |path| format!("PUT {path} HTTP/1.1\r\nhost: a\r\n\r\n");
+    let put = |path| format!("PUT {path} HTTP/1.1\r\nhost: localhost\r\n\r\n");
     let message = |room: u64, author: u64| {
         let path = format!("/v1/rooms/{room}/messages");
         post(&path, "", &format!(r#"{{"author":{author},"body":"x"}}"#))
@@ -180,7 +180,7 @@ async fn the_examples_work_and_their_answers_have_the_documented_fields() {
         request.replacen("POST", "PUT", 1)
     };
     let remove_member = "DELETE /v1/members/{node_id}";
-    let delete = |path| format!("DELETE {path} HTTP/1.1\r\nhost: a\r\n\r\n");
+    let delete = |path| format!("DELETE {path} HTTP/1.1\r\nhost: localhost\r\n\r\n");
     let add = "PUT /v1/rooms/{room_id}/members/{user_id}";
     let send = "POST /v1/rooms/{room_id}/messages";
     let user = post("/v1/users", "", r#"{"name":"outsider"}"#);
@@ -210,6 +210,14 @@ async fn the_examples_work_and_their_answers_have_the_documented_fields() {
         (
             put_member,
             member(4, r#"{"peer":"a:1","voter":false,"replaces":9}"#),
+        ),
+        (
+            put_member,
+            member(1, r#"{"peer":"a:1","voter":false}"#).replacen(
+                "\r\n",
+                "\r\ntelegraft-new-member: true\r\n",
+                1,
+            ),
         ),
         (remove_member, delete("/v1/members/9")),
         (remove_member, delete("/v1/members/1")),

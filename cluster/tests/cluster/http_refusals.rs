@@ -44,7 +44,7 @@ fn bad_paths() -> Vec<Case> {
         let path = format!("/v1/users/{id}/inbox");
         cases.push((get(&path), 400, "bad-request", &["user's id", "2^53"]));
     }
-    let put = "PUT /v1/rooms/1/members/x HTTP/1.1\r\nhost: a\r\ncontent-length: 0\r\n\r\n";
+    let put = "PUT /v1/rooms/1/members/x HTTP/1.1\r\nhost: localhost\r\ncontent-length: 0\r\n\r\n";
     cases.push((put.to_owned(), 400, "bad-request", &["user's id", "\"x\""]));
     let long = format!("/v1/rooms/1/messages?after={}", "0".repeat(5000));
     cases.push((get(&long), 414, "uri-too-long", &["4096"]));
@@ -176,17 +176,21 @@ fn bad_headers() -> Vec<Case> {
     ] {
         for path in ["/v1/users", "/v1/rooms", "/v1/rooms/1/messages"] {
             let request = format!(
-                "POST {path} HTTP/1.1\r\nhost: a\r\ncontent-type: {content_type}\r\ncontent-length: 12\r\n\r\n{user}"
+                "POST {path} HTTP/1.1\r\nhost: localhost\r\ncontent-type: {content_type}\r\ncontent-length: 12\r\n\r\n{user}"
             );
             cases.push((request, 415, "unsupported-media-type", &["content-type is"]));
         }
     }
-    let none = format!("POST /v1/users HTTP/1.1\r\nhost: a\r\ncontent-length: 12\r\n\r\n{user}");
+    let none =
+        format!("POST /v1/users HTTP/1.1\r\nhost: localhost\r\ncontent-length: 12\r\n\r\n{user}");
     cases.push((none, 415, "unsupported-media-type", &["no content-type"]));
 
     for (hosts, says) in [
         ("", &["host is missing"]),
-        ("host: a\r\nhost: a\r\n", &["host is given twice"]),
+        (
+            "host: localhost\r\nhost: localhost\r\n",
+            &["host is given twice"],
+        ),
     ] {
         let request = format!("GET /healthz HTTP/1.1\r\n{hosts}\r\n");
         cases.push((request, 400, "bad-request", says));
@@ -279,7 +283,8 @@ fn bad_bodies() -> Vec<Case> {
     );
     case(messages, r#"{"author":1,"body":["x"]}"#, &["invalid type"]);
     case("/v1/sessions", r#"{"name":"s"}"#, &["takes no body"]);
-    let put = "PUT /v1/rooms/1/members/2 HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\n[]";
+    let put =
+        "PUT /v1/rooms/1/members/2 HTTP/1.1\r\nhost: localhost\r\ncontent-length: 2\r\n\r\n[]";
     cases.push((put.to_owned(), 400, "bad-request", &["takes no body"]));
     cases
 }
@@ -343,7 +348,7 @@ async fn unsupported_methods_are_refused_with_the_supported_ones() {
         let case = format!("{method} {path}");
         let reply = server
             .send(format!(
-                "{case} HTTP/1.1\r\nhost: a\r\ncontent-length: 0\r\n\r\n"
+                "{case} HTTP/1.1\r\nhost: localhost\r\ncontent-length: 0\r\n\r\n"
             ))
             .await;
         reply.assert_problem(&case, 405, "method-not-allowed", &[method, allow]);
@@ -424,7 +429,7 @@ async fn wrong_content_lengths_are_refused() {
     let server = Server::start(&backend).await;
     let head = |length: u64| {
         format!(
-            "POST /v1/users HTTP/1.1\r\nhost: a\r\ncontent-type: application/json\r\ncontent-length: {length}\r\n"
+            "POST /v1/users HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: {length}\r\n"
         )
     };
 
@@ -463,7 +468,7 @@ async fn wrong_content_lengths_are_refused() {
     client.closed().await;
 
     // The length of a chunk is not a number.
-    let request = "POST /v1/users HTTP/1.1\r\nhost: a\r\ncontent-type: application/json\r\n\
+    let request = "POST /v1/users HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\n\
                    transfer-encoding: chunked\r\n\r\nzz\r\n{}\r\n0\r\n\r\n";
     let reply = server.send(request).await;
     reply.assert_problem("bad chunk", 400, "bad-request", &["cannot be read"]);

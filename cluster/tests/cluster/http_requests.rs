@@ -18,7 +18,7 @@ async fn writes_reach_the_backend_and_outcomes_the_client() {
     let backend = Fake::new();
     let server = Server::start(&backend).await;
     let no_body = |method: &str, path: &str| {
-        format!("{method} {path} HTTP/1.1\r\nhost: test\r\ncontent-length: 0\r\n\r\n")
+        format!("{method} {path} HTTP/1.1\r\nhost: localhost\r\ncontent-length: 0\r\n\r\n")
     };
     let cases = [
         (
@@ -374,7 +374,7 @@ async fn health_status_digest_and_metrics_describe_a_replica() {
     assert!(value("process_resident_anonymous_bytes") >= 4096.0);
     assert_described(&metrics, "text/plain; version=0.0.4", "_total");
     assert!(!text.contains("# EOF"), "{text}");
-    let request = "GET /metrics HTTP/1.1\r\nhost: a\r\n\
+    let request = "GET /metrics HTTP/1.1\r\nhost: localhost\r\n\
                    accept: application/openmetrics-text;version=1.0.0,text/plain;q=0.5\r\n\r\n";
     let metrics = server.send(request).await;
     assert_described(&metrics, "application/openmetrics-text; version=1.0.0", "");
@@ -386,7 +386,7 @@ async fn health_status_digest_and_metrics_describe_a_replica() {
 
     let mut client = Client::connect(server.address).await;
     client
-        .send("HEAD /healthz HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n")
+        .send("HEAD /healthz HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")
         .await;
     let mut head = String::new();
     tokio::io::AsyncReadExt::read_to_string(client.stream(), &mut head)

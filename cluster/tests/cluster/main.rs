@@ -32,5 +32,6 @@ mod node_sim;
 mod reference;
 mod sim_world;
 mod socket_bounds;
+mod socket_forwarding;
 mod socket_requests;
 mod socket_subscriptions;

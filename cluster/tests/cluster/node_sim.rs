@@ -710,6 +710,7 @@ fn an_open_change_of_members_blocks_other_changes_and_its_own_retry() {
                 peer: format!("node{id}:1"),
                 voter: false,
                 replaces: None,
+                is_new: false,
             };
             node.change_members(change, Duration::from_millis(50))
         };
@@ -738,6 +739,7 @@ async fn meet_an_unknown_member(leads_already: bool) {
         peer: format!("node{id}:1"),
         voter: replaces.is_some(),
         replaces,
+        is_new: false,
     };
     let text = "x".repeat(60_000);
     cluster.crash(away);

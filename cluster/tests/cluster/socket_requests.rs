@@ -8,8 +8,7 @@ use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
 use telegraft_cluster::chat::{Action, ChatMessage, Outcome, Page, Query, SessionKey};
 use telegraft_cluster::http::{
-    Consistency, HttpOptions, LeaderInfo, MAX_BODY_BYTES, MAX_MESSAGE_BYTES, MessageStream, Null,
-    Refusal,
+    Consistency, HttpOptions, MAX_BODY_BYTES, MAX_MESSAGE_BYTES, MessageStream, Null, Refusal,
 };
 use tokio::net::TcpStream;
 use tokio_tungstenite::client_async;
@@ -18,7 +17,7 @@ use tokio_tungstenite::tungstenite::{ClientRequestBuilder, Message};
 
 use crate::http_support::{Client, Fake, Server, Socket, TIMEOUT, assert_problem, soon};
 
-fn send(id: usize, body: &str) -> Value {
+pub(crate) fn send(id: usize, body: &str) -> Value {
     json!({"id": id, "op": "send", "room_id": 1, "author": 1, "body": body})
 }
 
@@ -190,69 +189,13 @@ async fn sends_are_proposed_in_order_also_around_a_long_one() {
     assert_eq!(read["id"], "read");
 }
 
-#[tokio::test]
-async fn a_follower_forwards_a_bounded_number_of_sends_and_names_its_leader() {
-    let fake = slow_leader();
-    let leader = Server::start(&fake).await;
-    let follower = Server::with(&Fake::follower_of(Some(leader.url())), patient()).await;
-    let mut socket = Socket::open(&follower).await;
-    let keyed = |id| json!({"id": id, "op": "send", "room_id": 1, "author": 1, "body": "\"ä\"", "key": "2/1"});
-    socket.send_all((0..100).map(keyed)).await;
-    writes_arrived(&fake, 64).await;
-    let read = socket.ask(r#"{"id":"read","op":"read","room_id":1}"#).await;
-    assert_eq!(read["leader"], leader.url());
-    let writes = fake.take_writes();
-    assert_eq!(writes.len(), 64);
-    let action = Action::SendMessage {
-        room_id: 1,
-        author: 1,
-        body: "\"ä\"".into(),
-    };
-    let key = SessionKey {
-        session_id: 2,
-        sequence: 1,
-    };
-    assert_eq!((&writes[0].0, writes[0].1), (&action, Some(key)));
-    fake.gate.add_permits(101);
-    for _ in 0..100 {
-        let answer = socket.receive().await;
-        assert_eq!(
-            (&answer["status"], &answer["leader"]),
-            (&json!(201), &json!(leader.url()))
-        );
-    }
-    fake.writes(Err(Refusal::DiskFull));
-    assert_problem(&socket.ask(send(1, "x")).await, 503, "disk-full");
-}
-
 /// Options with which no forwarded send of a test reaches its deadline.
-fn patient() -> HttpOptions {
+pub(crate) fn patient() -> HttpOptions {
     HttpOptions {
         deadline: 2 * TIMEOUT,
         connect_timeout: TIMEOUT,
         ..HttpOptions::default()
     }
-}
-
-#[tokio::test]
-async fn sends_to_a_frozen_leader_are_unknown_once_another_one_leads() {
-    let (frozen, next) = (slow_leader(), leader());
-    let (former, successor) = (Server::start(&frozen).await, Server::start(&next).await);
-    let fake = Fake::follower_of(Some(former.url()));
-    let follower = Server::with(&fake, patient()).await;
-    let mut socket = Socket::open(&follower).await;
-    socket.send_all((0..65).map(|id| send(id, "x"))).await;
-    writes_arrived(&frozen, 64).await;
-    let url = Some(successor.url());
-    *fake.leader.lock().unwrap() = Some(LeaderInfo { id: 3, url });
-    let mut statuses = Vec::new();
-    for _ in 0..65 {
-        statuses.push(socket.receive().await["status"].as_u64().unwrap());
-    }
-    statuses.sort_unstable();
-    // Only the send that had waited for a permit goes to the new leader.
-    assert_eq!(statuses, [&[201][..], &[504; 64]].concat());
-    assert_eq!(next.take_writes().len(), 1);
 }
 
 #[tokio::test]
@@ -309,12 +252,8 @@ async fn the_handshake_declares_the_deadline_of_sends() {
             let stream = TcpStream::connect(server.address).await.unwrap();
             let mut socket = Socket(client_async(request, stream).await.unwrap().0);
             assert_eq!(socket.ask(send(1, "x")).await["status"], 201);
-            // A follower passes on the remaining time.
             let (_, _, deadline) = fake.take_writes().remove(0);
-            assert!(
-                (expected / 2..=expected).contains(&deadline),
-                "{deadline:?}"
-            );
+            assert_eq!(deadline, expected);
         }
     }
 }
@@ -369,14 +308,13 @@ async fn a_frame_that_is_too_long_closes_the_socket_after_the_open_requests() {
 #[tokio::test]
 async fn a_foreign_page_changes_nothing_over_http() {
     let server = Server::start(&leader()).await;
-    let host = format!("rebound.example:{}", server.address.port());
     let ask = async |request: &str, origin: &str| {
-        let headers = format!("host: {host}\r\n{origin}content-length: 0");
+        let headers = format!("host: localhost\r\n{origin}content-length: 0");
         server
             .send(format!("{request} HTTP/1.1\r\n{headers}\r\n\r\n"))
             .await
     };
-    let foreign = format!("origin: http://{host}\r\n");
+    let foreign = "origin: http://foreign.example\r\n";
     for request in [
         "POST /v1/sessions",
         "POST /v1/users",
@@ -387,13 +325,32 @@ async fn a_foreign_page_changes_nothing_over_http() {
         "DELETE /v1/members/2",
         "POST /v1/leader",
     ] {
-        let reply = ask(request, &foreign).await;
+        let reply = ask(request, foreign).await;
         reply.assert_problem(request, 403, "foreign-origin", &["--allow-origin"]);
         for origin in ["", &format!("origin: {}\r\n", server.url())] {
             assert_ne!(ask(request, origin).await.status, 403, "{request}");
         }
     }
-    assert_eq!(ask("GET /healthz", &foreign).await.status, 200);
+    assert_eq!(ask("GET /healthz", foreign).await.status, 200);
+}
+
+#[tokio::test]
+async fn a_page_whose_name_points_at_loopback_reads_nothing() {
+    let fake = leader();
+    let server = Server::start(&fake).await;
+    let host = format!("rebound.example:{}", server.address.port());
+    for path in [
+        "/v1/rooms/1/messages",
+        "/v1/users/1/inbox",
+        "/v1/status",
+        "/v1/socket",
+    ] {
+        let reply = server
+            .send(format!("GET {path} HTTP/1.1\r\nhost: {host}\r\n\r\n"))
+            .await;
+        reply.assert_problem(path, 403, "foreign-host", &["--allow-origin"]);
+    }
+    assert_eq!(*fake.reads.lock().unwrap(), []);
 }
 
 #[tokio::test]
@@ -407,22 +364,24 @@ async fn only_programs_and_the_replicas_own_pages_get_a_socket() {
         )
     };
     for own in [server.url(), format!("http://localhost:{port}")] {
-        assert_eq!(server.send(handshake("a", &own)).await.status, 101, "{own}");
+        assert_eq!(
+            server.send(handshake("localhost", &own)).await.status,
+            101,
+            "{own}"
+        );
     }
-    // After DNS rebinding, the page's origin and the host have the same name.
-    let host = format!("rebound.example:{port}");
     for foreign in [
-        &format!("http://{host}"),
+        &format!("http://foreign.example:{port}"),
         &format!("https://localhost:{port}"),
         "http://localhost:1",
         "null",
     ] {
-        let reply = server.send(handshake(&host, foreign)).await;
+        let reply = server.send(handshake("localhost", foreign)).await;
         reply.assert_problem(foreign, 403, "foreign-origin", &["--allow-origin"]);
     }
     let plain = server.get("/v1/socket").await;
     plain.assert_problem("no handshake", 400, "bad-request", &["WebSocket"]);
-    let older = handshake("a", &server.url()).replace("version: 13", "version: 8");
+    let older = handshake("localhost", &server.url()).replace("version: 13", "version: 8");
     let refused = server.send(older).await;
     refused.assert_problem("version 8", 400, "bad-request", &["WebSocket"]);
     assert_eq!(refused.header("sec-websocket-version"), Some("13"));
@@ -432,7 +391,7 @@ async fn only_programs_and_the_replicas_own_pages_get_a_socket() {
 async fn a_frame_may_come_together_with_the_handshake() {
     let fake = leader();
     let server = Server::start(&fake).await;
-    let handshake = "GET /v1/socket HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
+    let handshake = "GET /v1/socket HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
                      sec-websocket-version: 13\r\nsec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n";
     // A text frame of two reads, with its length in 16 bits and a mask of zeros.
     let frame = send(1, &"x".repeat(6000)).to_string();

@@ -55,6 +55,7 @@ fn draw(world: &World, members: &Members, rng: &mut StdRng) -> Option<MemberChan
         peer: address(id),
         voter,
         replaces,
+        is_new: false,
     };
     let least_voters = world.least_voters();
     if (voters.len() as u64) < least_voters {

@@ -28,7 +28,7 @@ impl Link {
         let stream = HalfClosable::new(stream, signal);
         let (sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
         // This task ends with the connection. Errors reach the request that uses it.
-        tokio::spawn(connection);
+        tokio::spawn(connection.with_upgrades());
         Ok(Link {
             sender,
             half_close: Some(half_close),

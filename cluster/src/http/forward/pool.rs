@@ -17,7 +17,7 @@ use crate::http::descriptor_budget::DescriptorBudget;
 /// The most idle links to keep. Each request that is being forwarded has a link too.
 const MAX_IDLE: usize = 256;
 /// How long to keep an idle link.
-const MAX_IDLE_TIME: Duration = Duration::from_secs(10);
+pub(in crate::http) const MAX_IDLE_TIME: Duration = Duration::from_secs(10);
 /// How long even a crowded leader keeps an idle link. ⚠ The follower must close it first, because a
 /// request that is sent while the leader closes the connection is lost. The margin covers a round
 /// trip and the coarse clock of the leader's sweeps.

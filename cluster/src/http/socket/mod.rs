@@ -6,6 +6,7 @@
 //! | `turns` | the task of a socket: reads all frames that have arrived, and writes all finished answers |
 //! | `rounds` | bounds the work of all sockets between two polls of timers and connections |
 //! | `send` | proposes the sends of a turn together, or forwards them |
+//! | `relay` | a follower's socket to its leader, which keeps the order of forwarded sends |
 //! | `reads` | fetches the pages of reads and subscriptions within the socket's budget, and encodes them |
 //! | `subscription` | asks the backend for one page after the other |
 //! | `tasks` | polls the futures of `send`, `reads` and `subscription` |
@@ -17,6 +18,7 @@
 mod answer;
 mod metered;
 mod reads;
+mod relay;
 mod request;
 mod rounds;
 mod send;
@@ -40,9 +42,12 @@ use super::memory::Memory;
 use super::outgoing::Outgoing;
 use super::problem::Failure;
 use super::reply::Reply;
+use relay::Relays;
 use rounds::Rounds;
 pub(super) use turns::serve;
 
+/// The bytes charged for a request, in addition to the length of its frame.
+const REQUEST_OVERHEAD_BYTES: usize = 2 << 10;
 /// The most bytes charged for the open requests of all sockets, and of one socket. A socket at its limit is not read.
 /// The limit for one socket is no higher than a leader's limit for uncommitted proposals.
 const MAX_REQUEST_BYTES: usize = 256 << 20;
@@ -55,8 +60,6 @@ const MAX_PAGE_BYTES_PER_SOCKET: usize = 64 << 20;
 const MAX_LONG_PAGES: usize = 256;
 /// The most bytes that all sockets may take for long frames. A further socket with such a frame is closed.
 const MAX_LONG_FRAME_BYTES: usize = 256 << 20;
-/// The most sends of all sockets that a follower forwards at once. Each takes a connection to the leader.
-pub const MAX_SOCKET_FORWARDS: usize = 256;
 
 /// Shrinks an empty queue, because no budget counts its spare capacity.
 fn trim<T>(queue: &mut VecDeque<T>) {
@@ -73,6 +76,8 @@ pub(super) struct Handshake {
     /// Whether the first frame must have the token, because the handshake had none.
     pub(super) needs_token: bool,
     pub(super) send_deadline: Duration,
+    /// Whether the client is a follower that forwards sends. They are not forwarded again.
+    pub(super) is_relay: bool,
 }
 
 /// What all sockets of a server share.
@@ -83,7 +88,7 @@ pub(super) struct Sockets {
     pages: Arc<Pool>,
     long_pages: Semaphore,
     long_frames: Memory,
-    forwards: Semaphore,
+    relays: Relays,
     subscriptions: Arc<Semaphore>,
 }
 
@@ -95,7 +100,7 @@ impl Sockets {
             pages: Pool::new(MAX_PAGE_BYTES, MAX_PAGE_BYTES_PER_SOCKET),
             long_pages: Semaphore::new((max_connections / 4).clamp(1, MAX_LONG_PAGES)),
             long_frames: Memory::new(MAX_LONG_FRAME_BYTES, "too many sockets send long frames"),
-            forwards: Semaphore::new(MAX_SOCKET_FORWARDS),
+            relays: Relays::default(),
             subscriptions: Arc::new(Semaphore::new(MAX_SUBSCRIPTIONS)),
         }
     }

@@ -17,9 +17,9 @@ use super::metered::Metered;
 use super::reads::{NextPage, PageQuota, Reads};
 use super::request::{self, Operation, Parsed, RequestId};
 use super::rounds::{REQUEST_WORK, TURN_WORK};
-use super::send::{Forwards, Sends};
+use super::send::Sends;
 use super::wire::{Ending, Wire};
-use super::{Handshake, trim};
+use super::{Handshake, REQUEST_OVERHEAD_BYTES, trim};
 use crate::env::Stream;
 use crate::http::budget::{Budget, MemoryPermit};
 use crate::http::connection_rounds::until_woken;
@@ -32,8 +32,6 @@ use crate::http::problem::Failure;
 use crate::http::refusal::Refusal;
 use crate::http::reply;
 
-/// The bytes charged for a request, in addition to the length of its frame.
-const REQUEST_OVERHEAD_BYTES: usize = 2 << 10;
 /// The most frames to read in one turn, the most pages to ask for, and the most to take from the backend.
 const TURN_ITEMS: usize = 256;
 /// The most bytes to read in one turn, and the most to write.
@@ -52,7 +50,6 @@ pub(in crate::http) async fn serve(
 ) {
     let _counted = GaugeGuard::new(&handler.counters.sockets);
     let stream = Metered::new(stream, read, handler.sockets.long_frames.clone());
-    let forwards = Forwards::new();
     let mut socket = Socket {
         handler,
         phase,
@@ -61,7 +58,7 @@ pub(in crate::http) async fn serve(
         wire: Wire::new(stream).await,
         requests: Budget::new(&handler.sockets.requests),
         parsing: None,
-        sends: Sends::new(handler, &forwards, handshake.send_deadline),
+        sends: Sends::new(handler, handshake),
         reads: Reads::new(handler),
         answers: VecDeque::new(),
         answers_before_pages: 0,
@@ -135,9 +132,8 @@ impl Socket<'_> {
             self.end(Ending::Stopping);
         }
         let frames = self.read(context);
-        self.sends.propose_or_forward(&mut self.answers);
+        self.sends.advance(context, &mut self.answers);
         let frames = frames?;
-        self.sends.collect(context, &mut self.answers);
         let mut asked = 0;
         if !self.wire.is_blocked {
             asked = self.reads.fetch(context, TURN_ITEMS);
@@ -252,7 +248,7 @@ impl Socket<'_> {
         }
         let mut all_succeeded = true;
         poll_fn(|context| {
-            self.sends.collect(context, &mut self.answers);
+            self.sends.advance(context, &mut self.answers);
             for answer in self.answers.drain(..) {
                 all_succeeded &= answer.content.status().is_success();
             }

@@ -206,10 +206,14 @@ impl Consensus {
                 peer,
                 voter,
                 replaces,
+                is_new,
             } => {
                 let is_voter = next.voters.contains_key(id);
                 if let Some(replaced) = replaces {
                     remove(&mut next, *replaced)?;
+                }
+                if *is_new {
+                    check_new(&next, *id, peer)?;
                 }
                 // A learner may take the address of a member that no longer answers there, in order to replace that member.
                 let is_gone = |other| self.channels.peers.link_state(other).error().is_some();
@@ -311,6 +315,20 @@ impl Consensus {
 fn lacks(status: &Status, id: NodeId, (term, index): (Term, LogIndex)) -> bool {
     let mut peers = status.peers.iter();
     status.term == term && peers.any(|peer| peer.id == id && peer.match_index < index)
+}
+
+/// Refuses an id that belongs to a voter, or to a learner at another address than `peer`.
+fn check_new(members: &Configuration, id: NodeId, peer: &str) -> Result<(), ChangeRefused> {
+    if members.voters.contains_key(&id) {
+        return Err(ChangeRefused::AlreadyVoter(id));
+    }
+    match members.learners.get(&id) {
+        Some(other) if other != peer => Err(ChangeRefused::OtherLearner {
+            id,
+            peer: other.clone(),
+        }),
+        _ => Ok(()),
+    }
 }
 
 /// Removes a member from a configuration.

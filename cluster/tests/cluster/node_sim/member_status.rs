@@ -15,6 +15,7 @@ fn put(id: NodeId, voter: bool) -> MemberChange {
         peer: format!("node{id}:1"),
         voter,
         replaces: None,
+        is_new: false,
     }
 }
 

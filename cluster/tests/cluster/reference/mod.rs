@@ -177,7 +177,7 @@ pub(crate) fn request(command: &str) -> (u16, String) {
     let body = body.unwrap_or_default();
     let length = body.len();
     let request = format!(
-        "{method} {path} HTTP/1.1\r\nhost: a\r\ncontent-length: {length}\r\n{headers}\r\n{body}"
+        "{method} {path} HTTP/1.1\r\nhost: localhost\r\ncontent-length: {length}\r\n{headers}\r\n{body}"
     );
     (port.parse().unwrap(), request)
 }

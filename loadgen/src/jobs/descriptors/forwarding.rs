@@ -4,7 +4,6 @@
 //! then measure another load than it names. The estimate assumes the worst case, so it only warns.
 
 use telegraft_cluster::descriptors::{self, Budget};
-use telegraft_cluster::http::MAX_SOCKET_FORWARDS;
 use telegraft_cluster::testbed::conditions::{Network, TIMERS_PER_CONNECTION};
 use telegraft_formats::suite::RunSettings;
 use telegraft_formats::systems::Promise;
@@ -140,8 +139,9 @@ impl Load {
             Spread::RoundRobin => (clients, clients, followers),
         };
         let writes = self.writes.among(at_follower);
+        // A follower forwards the sends of all sockets over one link.
         let links = if self.shares_sockets {
-            writes.min(MAX_SOCKET_FORWARDS)
+            writes.min(1)
         } else {
             writes
         };
@@ -194,12 +194,11 @@ mod tests {
     }
 
     #[test]
-    fn shared_sockets_need_a_bounded_number_of_links() {
+    fn shared_sockets_need_one_link() {
         let load = Load {
             shares_sockets: true,
             ..DISTANT
         };
-        assert_eq!(load.max_clients(1024, 10_000), 10_000);
-        assert!(load.max_clients(768, 10_000) < 3 * MAX_SOCKET_FORWARDS);
+        assert_eq!(load.max_clients(256, 10_000), 10_000);
     }
 }

@@ -43,6 +43,7 @@ pub(super) async fn make(
         peer: address(id),
         voter: false,
         replaces: None,
+        is_new: false,
     };
     judge.log(|| format!("MISTAKE: node {id} belongs to another cluster"));
     ask_leader(world, add).await?;

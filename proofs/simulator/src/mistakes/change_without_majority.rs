@@ -53,6 +53,7 @@ fn draw(world: &World, rng: &mut StdRng) -> Option<(Vec<NodeId>, MemberChange)> 
             peer: address(id),
             voter: true,
             replaces: None,
+            is_new: false,
         };
         return Some((down, promote));
     }

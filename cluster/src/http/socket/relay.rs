@@ -1,0 +1,391 @@
+//! A follower's WebSocket to its leader, which carries the sends of all its clients' sockets.
+//!
+//! The leader proposes the sends of a socket in the order of their frames. So one connection keeps their order, and no
+//! send waits for the response to an earlier one. Separate HTTP requests would overtake each other.
+//!
+//! ⚠ A relay never repeats a send, and never reconnects. When it ends, the sends that it has written get 504, because the
+//! leader may have proposed them. The others get 503.
+
+use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use futures_util::{SinkExt, StreamExt};
+use hyper::header::HeaderValue;
+use hyper::upgrade::Upgraded;
+use hyper_util::rt::TokioIo;
+use serde::{Deserialize, Serialize};
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, sleep};
+use tokio_tungstenite::WebSocketStream;
+use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
+use tokio_tungstenite::tungstenite::{Error, Message};
+
+use super::answer::Content;
+use super::{MAX_REQUEST_BYTES_PER_SOCKET, REQUEST_OVERHEAD_BYTES};
+use crate::http::api::{MessageSent, Problem};
+use crate::http::backend::{AnyBackend, NewSend};
+use crate::http::forward::{Forwarder, MARGIN, MAX_IDLE_TIME, unanswered, unreachable};
+use crate::http::handler::Handler;
+use crate::http::problem::{Failure, seconds};
+use crate::http::reply;
+use crate::raft::NodeId;
+
+/// How often a relay checks its time limits and looks for a new leader. The former leader then has as long to answer.
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
+/// The most frames that a relay reads in one turn, and the most that it writes. It is below tokio's budget of 128
+/// operations for a poll, so that the turn's flush still happens.
+const TURN_FRAMES: usize = 100;
+/// The most bytes that a relay writes in one turn.
+const TURN_BYTES: usize = 256 << 10;
+/// How much to read at once, in bytes. The answers of a turn fit.
+const READ_BYTES: usize = 16 << 10;
+
+/// The relays of a server. The handshake sets the deadline of a socket's sends, so each deadline needs its own relay.
+#[derive(Debug, Default)]
+pub(super) struct Relays(Mutex<Vec<(Target, Relay)>>);
+
+/// Where a relay leads, and the deadline of its sends.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Target {
+    leader: NodeId,
+    url: String,
+    deadline: Duration,
+}
+
+/// The queue of a relay. The budget for the open requests of all sockets bounds it.
+#[derive(Clone, Debug)]
+pub(super) struct Relay(mpsc::UnboundedSender<Queued>);
+
+impl PartialEq for Relay {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.same_channel(&other.0)
+    }
+}
+
+struct Queued {
+    send: NewSend,
+    arrived: Instant,
+    reply: oneshot::Sender<Content>,
+}
+
+impl Relays {
+    /// Returns the relay to the present leader, and starts it if necessary.
+    pub(super) fn get(&self, handler: &Handler, deadline: Duration) -> Result<Relay, Failure> {
+        let (leader, url) = handler.reachable_leader()?;
+        let target = Target {
+            leader,
+            url,
+            deadline: round_down(deadline),
+        };
+        let mut relays = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        relays.retain(|(_, relay)| !relay.0.is_closed());
+        if let Some((_, relay)) = relays.iter().find(|(known, _)| *known == target) {
+            return Ok(relay.clone());
+        }
+        let (sender, queue) = mpsc::unbounded_channel();
+        relays.push((target.clone(), Relay(sender.clone())));
+        let task = RelayTask {
+            target,
+            queue,
+            written: BTreeMap::new(),
+            written_bytes: 0,
+            next_id: 0,
+            last_used: Instant::now(),
+        };
+        let backend = Arc::clone(&handler.backend);
+        tokio::spawn(task.run(
+            backend,
+            handler.forwarder.clone(),
+            handler.guard.for_sends(),
+        ));
+        Ok(Relay(sender))
+    }
+}
+
+/// Keeps two significant digits of the milliseconds. So all deadlines up to 5 s need at most 230 relays.
+fn round_down(deadline: Duration) -> Duration {
+    let ms = u64::try_from(deadline.as_millis())
+        .unwrap_or(u64::MAX)
+        .max(1);
+    Duration::from_millis(ms - ms % 10_u64.pow(ms.ilog10().saturating_sub(1)))
+}
+
+/// Refuses a send that has waited half of its deadline. Its client may give up before the leader could answer, and after
+/// this 503 the client knows the outcome.
+pub(super) fn check_wait(waited: Duration, deadline: Duration) -> Result<(), Failure> {
+    if waited > deadline / 2 {
+        return Err(Failure::overloaded(
+            "the send has waited too long to be forwarded to the leader",
+        ));
+    }
+    Ok(())
+}
+
+impl Relay {
+    /// Queues a send behind all earlier ones at once, and returns the future of its answer.
+    pub(super) fn forward(
+        &self,
+        send: NewSend,
+        arrived: Instant,
+    ) -> impl Future<Output = Content> + use<> {
+        let (reply, answer) = oneshot::channel();
+        let queued = self.0.send(Queued {
+            send,
+            arrived,
+            reply,
+        });
+        let is_queued = queued.is_ok();
+        async move {
+            if !is_queued {
+                return Failure::no_leader("the connection to the leader has just ended").into();
+            }
+            let stopped = |_| unanswered("this replica is stopping".to_owned()).into();
+            answer.await.unwrap_or_else(stopped)
+        }
+    }
+}
+
+/// Why a relay ends.
+#[derive(Debug, thiserror::Error)]
+enum End {
+    /// The relay was idle, or its server has stopped. No send is open.
+    #[error("it is not needed any more")]
+    Unused,
+    #[error("{}", .0.detail())]
+    NotOpened(Failure),
+    #[error("it has closed the connection")]
+    Closed,
+    #[error("the connection broke: {0}")]
+    Broken(#[from] Error),
+    #[error("its answer is invalid: {0}")]
+    InvalidAnswer(#[from] serde_json::Error),
+    #[error("it has been silent for {}", seconds(*.0))]
+    Silent(Duration),
+    #[error("another replica leads now")]
+    Replaced,
+}
+
+type Socket = WebSocketStream<TokioIo<Upgraded>>;
+
+/// A send that the leader has not answered yet.
+struct Written {
+    at: Instant,
+    /// What the leader charges for it.
+    bytes: usize,
+    reply: oneshot::Sender<Content>,
+}
+
+struct RelayTask {
+    target: Target,
+    queue: mpsc::UnboundedReceiver<Queued>,
+    /// By the id of their frames, so the oldest is first.
+    written: BTreeMap<u64, Written>,
+    written_bytes: usize,
+    next_id: u64,
+    last_used: Instant,
+}
+
+impl RelayTask {
+    async fn run(
+        mut self,
+        backend: Arc<dyn AnyBackend>,
+        forwarder: Forwarder,
+        authorization: Option<HeaderValue>,
+    ) {
+        let leader = self.target.leader;
+        let end = tokio::select! {
+            biased;
+            // A frozen leader would hold its sends until their deadline, and with them all later sends of their sockets.
+            () = leader_is_replaced(backend.as_ref(), leader) => End::Replaced,
+            end = self.relay(&forwarder, authorization) => end,
+        };
+        let url = &self.target.url;
+        self.queue.close();
+        // Ignore the errors: a client's socket may be gone.
+        for written in self.written.into_values() {
+            let failure = unanswered(format!("the leader at {url} has not answered: {end}"));
+            let _ = written.reply.send(failure.into());
+        }
+        while let Some(queued) = self.queue.recv().await {
+            let failure = match &end {
+                End::NotOpened(failure) => failure.clone(),
+                end => unreachable(url, &end.to_string()),
+            };
+            let _ = queued.reply.send(failure.into());
+        }
+    }
+
+    async fn relay(&mut self, forwarder: &Forwarder, authorization: Option<HeaderValue>) -> End {
+        let opening = forwarder.open_socket(&self.target.url, self.target.deadline, authorization);
+        let stream = match opening.await {
+            Ok(stream) => TokioIo::new(stream),
+            Err(failure) => return End::NotOpened(failure),
+        };
+        let config = WebSocketConfig::default().read_buffer_size(READ_BYTES);
+        let mut socket = WebSocketStream::from_raw_socket(stream, Role::Client, Some(config)).await;
+        loop {
+            tokio::select! {
+                biased;
+                () = sleep(CHECK_INTERVAL) => {}
+                end = poll_fn(|context| match self.take_turn(&mut socket, context) {
+                    Ok(()) => Poll::Pending,
+                    Err(end) => Poll::Ready(end),
+                }) => return end,
+            }
+            let longest_wait = self.target.deadline + MARGIN;
+            match self.written.first_key_value() {
+                Some((_, oldest)) if oldest.at.elapsed() > longest_wait => {
+                    return End::Silent(longest_wait);
+                }
+                // The sends that are already in the queue are still carried out.
+                None if self.last_used.elapsed() > MAX_IDLE_TIME => self.queue.close(),
+                _ => {}
+            }
+        }
+    }
+
+    /// Reads the answers that have arrived, and writes the queued sends with one flush.
+    fn take_turn(&mut self, socket: &mut Socket, context: &mut Context<'_>) -> Result<(), End> {
+        let has_more_answers = self.read(socket, context)?;
+        let has_more_sends = self.write(socket, context)?;
+        let _ = socket.poll_flush_unpin(context)?;
+        if has_more_answers || has_more_sends {
+            context.waker().wake_by_ref();
+        }
+        Ok(())
+    }
+
+    /// Passes answers on. Returns whether the turn's limit has stopped it.
+    fn read(&mut self, socket: &mut Socket, context: &mut Context<'_>) -> Result<bool, End> {
+        for _ in 0..TURN_FRAMES {
+            let Poll::Ready(frame) = socket.poll_next_unpin(context) else {
+                return Ok(false);
+            };
+            match frame.ok_or(End::Closed)?? {
+                Message::Text(text) => {
+                    let (id, content) = decode_answer(&text)?;
+                    if let Some(written) = self.written.remove(&id) {
+                        self.written_bytes -= written.bytes;
+                        // Ignore the error: the client's socket may be gone.
+                        let _ = written.reply.send(content);
+                    }
+                }
+                Message::Close(_) => return Err(End::Closed),
+                _ => {}
+            }
+        }
+        Ok(true)
+    }
+
+    /// Writes queued sends. Returns whether the turn's limit has stopped it.
+    fn write(&mut self, socket: &mut Socket, context: &mut Context<'_>) -> Result<bool, End> {
+        let (now, until_bytes) = (Instant::now(), self.written_bytes + TURN_BYTES);
+        for _ in 0..TURN_FRAMES {
+            // The leader would not read more. A send that waits here instead can still get 503.
+            if self.written_bytes >= MAX_REQUEST_BYTES_PER_SOCKET
+                || socket.poll_ready_unpin(context)?.is_pending()
+            {
+                return Ok(false);
+            }
+            let queued = match self.queue.poll_recv(context) {
+                Poll::Ready(Some(queued)) => queued,
+                Poll::Ready(None) if self.written.is_empty() => return Err(End::Unused),
+                Poll::Ready(None) | Poll::Pending => return Ok(false),
+            };
+            self.last_used = now;
+            let waited = now.saturating_duration_since(queued.arrived);
+            if let Err(failure) = check_wait(waited, self.target.deadline) {
+                let _ = queued.reply.send(failure.into());
+                continue;
+            }
+            let frame = encode_send(self.next_id, &queued.send);
+            let written = Written {
+                at: now,
+                bytes: frame.len() + REQUEST_OVERHEAD_BYTES,
+                reply: queued.reply,
+            };
+            self.written_bytes += written.bytes;
+            self.written.insert(self.next_id, written);
+            self.next_id += 1;
+            socket.start_send_unpin(Message::text(frame))?;
+            if self.written_bytes >= until_bytes {
+                break;
+            }
+        }
+        Ok(true)
+    }
+}
+
+/// Waits until another replica than `former` leads, and `former` has had time for its last answers.
+async fn leader_is_replaced(backend: &dyn AnyBackend, former: NodeId) {
+    while backend.leader().is_none_or(|leader| leader.id == former) {
+        sleep(CHECK_INTERVAL).await;
+    }
+    sleep(CHECK_INTERVAL).await;
+}
+
+fn encode_send(id: u64, send: &NewSend) -> String {
+    #[derive(Serialize)]
+    struct Frame<'a> {
+        id: u64,
+        op: &'static str,
+        room_id: u64,
+        author: u64,
+        body: &'a str,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        key: Option<String>,
+    }
+    let frame = Frame {
+        id,
+        op: "send",
+        room_id: send.room_id,
+        author: send.author,
+        body: &String::from_utf8_lossy(&send.body),
+        key: send
+            .key
+            .map(|key| format!("{}/{}", key.session_id, key.sequence)),
+    };
+    serde_json::to_string(&frame).expect("numbers and texts can be written in JSON")
+}
+
+/// Returns the id of an answer, and what it says.
+fn decode_answer(frame: &str) -> serde_json::Result<(u64, Content)> {
+    #[derive(Deserialize)]
+    struct Head {
+        id: u64,
+        status: u16,
+    }
+    let Head { id, status } = serde_json::from_str(frame)?;
+    let content = match status {
+        201 => Content::Sent(serde_json::from_str::<MessageSent>(frame)?),
+        400..600 => reply::json(status, &serde_json::from_str::<Problem>(frame)?).into(),
+        _ => {
+            return Err(serde::de::Error::custom(format!(
+                "it has the status {status}"
+            )));
+        }
+    };
+    Ok((id, content))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn deadlines_share_relays_and_lose_less_than_a_tenth() {
+        let mut rounded = BTreeSet::new();
+        for deadline in (1..=5000).map(Duration::from_millis) {
+            let shorter = round_down(deadline);
+            assert!(shorter <= deadline && shorter > deadline * 9 / 10);
+            rounded.insert(shorter);
+        }
+        assert_eq!(rounded.len(), 230);
+        assert_eq!(rounded.last(), Some(&Duration::from_secs(5)));
+    }
+}
