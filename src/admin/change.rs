@@ -29,9 +29,21 @@ const BUSY_PROBLEMS: [&str; 4] = [
 /// A change of members.
 #[derive(Clone, Debug)]
 pub(super) enum Change {
-    Put { id: u64, wanted: MemberWanted },
-    Remove { id: u64 },
-    Lead { id: u64 },
+    Put {
+        id: u64,
+        wanted: MemberWanted,
+    },
+    /// Like `Put`, but the leader refuses an id that another command has taken meanwhile.
+    PutNew {
+        id: u64,
+        wanted: MemberWanted,
+    },
+    Remove {
+        id: u64,
+    },
+    Lead {
+        id: u64,
+    },
 }
 
 /// The temporary failures after which a change is retried.
@@ -66,11 +78,11 @@ impl Change {
             may_have_applied |=
                 has_unknown_outcome || error.is("change-unanswered") || error.is("unanswered");
             // ⚠ A status also shows members that are not committed. Trust it only if the whole log
-            // is committed, or if the leader says that the replica to remove is gone.
-            let is_gone = error.is("no-such-node");
+            // is committed, or if the leader's refusal shows the change's effect.
+            let shows_effect = self.is_effect_shown_by(&error);
             if may_have_applied
                 && let Ok(status) = remote.status().await
-                && (is_gone || status.commit_index >= status.last_index)
+                && (shows_effect || status.commit_index >= status.last_index)
                 && self.is_applied(&status)
             {
                 return Ok(());
@@ -87,7 +99,7 @@ impl Change {
             let may_accept_leader_soon = wrong_peer_since
                 .is_some_and(|since| since.elapsed() < limit_across(WRONG_PEER_TIMEOUT));
             // The target may lag behind the leader.
-            let may_be_stale = may_have_applied && is_gone;
+            let may_be_stale = may_have_applied && shows_effect;
             let awaits_learner = retry == Retry::UntilCaughtUp
                 && (error.is("not-caught-up") || matches!(error, RequestError::Unreachable(_)));
             let is_temporary = is_busy
@@ -110,8 +122,19 @@ impl Change {
     async fn request(&self, client: &ReplicaClient, url: &str) -> Result<(), AskError> {
         match self {
             Change::Put { id, wanted } => client.put_member(url, *id, wanted).await,
+            Change::PutNew { id, wanted } => client.put_new_member(url, *id, wanted).await,
             Change::Remove { id } => client.remove_member(url, *id).await,
             Change::Lead { id } => client.transfer_leadership(url, *id).await,
+        }
+    }
+
+    /// Whether the leader would refuse a repetition of this change with `error`, once the change is committed.
+    fn is_effect_shown_by(&self, error: &RequestError) -> bool {
+        match self {
+            Change::PutNew { wanted, .. } if wanted.voter && wanted.replaces.is_none() => {
+                error.is("id-taken")
+            }
+            _ => error.is("no-such-node"),
         }
     }
 
@@ -119,7 +142,7 @@ impl Change {
     fn is_applied(&self, status: &NodeStatus) -> bool {
         let member = |id| status.members.iter().find(|member| member.id == id);
         match self {
-            Change::Put { id, wanted } => {
+            Change::Put { id, wanted } | Change::PutNew { id, wanted } => {
                 let is_listed = member(*id).is_some_and(|listed| {
                     listed.peer == wanted.peer && listed.voter == wanted.voter
                 });

@@ -79,11 +79,21 @@ impl Comparison {
         ))
     }
 
-    pub(super) fn exit(&self) -> Exit {
-        if self.equal {
-            Exit::Done
+    /// A difference is a result in any case. Equal digests are one only if a majority of the voters has them.
+    pub(super) fn exit(&self, members: &Members) -> Result<Exit, Failure> {
+        if !self.equal {
+            return Ok(Exit::Inconsistent);
+        }
+        let voters = members.members.iter().filter(|member| member.voter);
+        let is_compared = |id| self.digests.iter().any(|digest| digest.id == id);
+        let compared = voters.clone().filter(|voter| is_compared(voter.id)).count();
+        let voters = voters.count();
+        if compared * 2 > voters {
+            Ok(Exit::Done)
         } else {
-            Exit::Inconsistent
+            Err(Failure::failed(format!(
+                "the comparison covers {compared} of {voters} voters, which is no majority"
+            )))
         }
     }
 

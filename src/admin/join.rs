@@ -113,7 +113,7 @@ pub(crate) async fn add(
     };
     let added = make_change(
         remote,
-        Change::Put {
+        Change::PutNew {
             id,
             wanted: learner,
         },
@@ -124,6 +124,7 @@ pub(crate) async fn add(
             "{reason}. Stop replica {0} first. If it is stopped, run `telegraft admin remove {0}`, and then add the new one",
             old.id
         )),
+        _ if reason.is("id-taken") => lost_race(&reason),
         _ => reason.into(),
     })?;
 
@@ -156,7 +157,7 @@ pub(crate) async fn add(
         voter: true,
         replaces: replaced,
     };
-    let promotion = Change::Put { id, wanted: voter };
+    let promotion = Change::PutNew { id, wanted: voter };
     let promoted = tokio::select! {
         () = runtime::interrupt()? => return Err(Failure::Interrupted(learner_advice)),
         promoted = promote(remote, &promotion, id, new.timeout, explain) => promoted,
@@ -167,6 +168,7 @@ pub(crate) async fn add(
             "Replica {id} is a voter and replaces replica {old}, which is removed."
         )),
         (Err(reason @ RequestError::Unconfirmed(_)), _) => Err(reason.into()),
+        (Err(reason), _) if reason.is("id-taken") => Err(lost_race(&reason)),
         (Err(reason), _) => {
             let is_rolled_back = if is_new && reason.is("wrong-peer") {
                 // This learner will never catch up, and its address would block the next attempt.
@@ -185,6 +187,13 @@ pub(crate) async fn add(
             Err(Failure::failed(format!("{}\n{advice}", explain(&reason))))
         }
     }
+}
+
+/// The failure of a command whose id was free when it began.
+fn lost_race(reason: &RequestError) -> Failure {
+    Failure::failed(format!(
+        "{reason}\nAnother command has taken this ID meanwhile. No voter was added or removed by this one: repeat it."
+    ))
 }
 
 /// Promotes a learner once it has caught up, and shows the leader's refusals meanwhile. A

@@ -77,10 +77,13 @@ pub(crate) struct Args {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Show the status and errors of all replicas.
+    ///
+    /// Exits with 1 if no leader is known.
     Status,
     /// Compare the state digests of all replicas.
     ///
-    /// Exits with 3 if they differ. Skips replicas that do not respond or lag too far behind.
+    /// Skips replicas that do not respond or lag too far behind. Exits with 3 if the digests differ, and otherwise with 1
+    /// if it compared no majority of the voters.
     Digest,
     /// Add a replica, and promote it to voter once it has caught up.
     ///
@@ -185,13 +188,13 @@ async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Ex
             for (url, other) in foreign_targets {
                 say!("warning: {url} belongs to cluster {other}, and this is cluster {cluster_id}");
             }
-            return Ok(Exit::Done);
+            return Ok(members.exit());
         }
         Command::Digest => {
             let members = Members::fetch(remote, before).await;
             let comparison = Comparison::make(remote, &members).await?;
             show(format, &comparison, &comparison.text())?;
-            return Ok(comparison.exit());
+            return comparison.exit(&members);
         }
         _ if status.leader.is_none() && !remote::is_member(status) => {
             return Err(Failure::failed(format!(
@@ -205,8 +208,12 @@ async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Ex
         }
         Command::AddLearner { id, peer } => {
             join::check_conflicts(status, id, &peer, None)?;
-            let voter = false;
-            put_member(remote, id, peer, voter).await?;
+            let wanted = MemberWanted {
+                peer,
+                voter: false,
+                replaces: None,
+            };
+            make_change(remote, Change::PutNew { id, wanted }).await?;
             format!("Replica {id} is a learner.")
         }
         Command::Promote { id } => {
@@ -258,7 +265,7 @@ async fn warn_of_member_error(remote: &Remote, id: u64) {
     }
 }
 
-/// Adds a member, or changes it.
+/// Changes a member.
 async fn put_member(
     remote: &Remote,
     id: u64,

@@ -8,6 +8,7 @@ use telegraft_cluster::http::{MemberStatus, NodeStatus};
 use tokio::task::JoinSet;
 
 use super::remote::{Remote, RequestError};
+use crate::exit::Exit;
 
 /// The members of a cluster, as `telegraft admin status --format json` prints them.
 #[derive(Debug, Serialize)]
@@ -25,7 +26,7 @@ pub(crate) struct Member {
     pub(crate) id: u64,
     /// `leader`, `follower`, `candidate` or `learner`; none if the replica does not answer.
     role: Option<String>,
-    voter: bool,
+    pub(crate) voter: bool,
     pub(crate) url: Option<String>,
     peer: String,
     pub(crate) applied_index: Option<u64>,
@@ -76,6 +77,15 @@ impl Members {
             members: members
                 .map(|listed| Member::new(listed, &statuses, &newest))
                 .collect(),
+        }
+    }
+
+    /// A cluster without a known leader serves no writes, so a script must not take it for healthy.
+    pub(crate) fn exit(&self) -> Exit {
+        if self.leader.is_some() {
+            Exit::Done
+        } else {
+            Exit::Failed
         }
     }
 

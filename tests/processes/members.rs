@@ -153,6 +153,40 @@ async fn a_new_replica_does_not_get_the_number_of_a_removed_one() {
     assert!(added.stdout.contains("Replica 4 is a voter"), "{added:?}");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn only_one_of_simultaneous_commands_gets_an_id() {
+    let launched = Launched::start(&[]).await;
+    let target = &launched.replicas[0].url;
+    let (first, second, third) = tokio::join!(
+        admin(target, &["replace", "2", "--with", "4", "--timeout", "1m"]),
+        admin(target, &["replace", "3", "--with", "4", "--timeout", "1m"]),
+        admin(target, &["add", "4", "--timeout", "1m"]),
+    );
+    let ended = [first, second, third];
+    let has_won = ended
+        .each_ref()
+        .map(|ended| ended.stdout.contains("Replica 4 is a voter"));
+    let expected = match has_won {
+        [true, false, false] => vec![1, 3, 4],
+        [false, true, false] => vec![1, 2, 4],
+        [false, false, true] => vec![1, 2, 3, 4],
+        _ => panic!("{ended:?}"),
+    };
+    for (ended, has_won) in ended.into_iter().zip(has_won) {
+        if !has_won {
+            ended.exits_with(1).says(&["needs a new ID"]);
+        }
+    }
+    let status = admin(target, &["status", "--format", "json"]).await;
+    let status: serde_json::Value = serde_json::from_str(&status.stdout).expect("it is JSON");
+    let members = status["members"].as_array().expect("members").iter();
+    let voters: Vec<u64> = members
+        .filter(|member| member["voter"] == true)
+        .filter_map(|member| member["id"].as_u64())
+        .collect();
+    assert_eq!(voters, expected);
+}
+
 /// Each mistake gets an answer, and changes nothing.
 #[tokio::test(flavor = "multi_thread")]
 async fn impossible_changes_are_refused() {

@@ -203,7 +203,10 @@ impl Replica {
 
     /// The row of member `id` in `admin status`, or null.
     pub(super) async fn row_of(&self, id: u64) -> Value {
-        let status = self.admin_json("status").await;
+        let ended = self.admin("status --format json").await;
+        let status: Value =
+            serde_json::from_str(&ended.stdout).unwrap_or_else(|_| panic!("{ended:?}"));
+        ended.exits_with(i32::from(status["leader"].is_null()));
         let mut rows = status["members"].as_array().expect("members").iter();
         let row = rows.find(|row| row["id"] == id);
         row.cloned().unwrap_or_default()

@@ -58,3 +58,24 @@ async fn digest_leaves_out_a_member_that_has_applied_nothing() {
     let text = first.admin("digest").await;
     text.exits_with(0).says(&["left out"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn status_and_digest_fail_without_a_majority() {
+    let site = Site::new().await;
+    let ([first, mut second, mut third], mut room) = site.cluster(&[]).await;
+    room.send(&first, "something to compare").await;
+    room.assert_all_messages_at(&[&first, &second]).await;
+    third.kill();
+    room.send(&first, "two of three go on").await;
+    first.admin("status").await.exits_with(0);
+    first.admin("digest").await.exits_with(0);
+
+    second.kill();
+    first
+        .status_when("it knows no leader", |status| status["leader"].is_null())
+        .await;
+    let status = first.admin("status").await.exits_with(1);
+    status.says(&["No leader is known"]);
+    let digest = first.admin("digest").await.exits_with(1);
+    digest.says(&["replica 1: ", "1 of 3 voters"]);
+}
