@@ -72,6 +72,55 @@
     return wrong;
   },
 
+  /**
+   * Finds plots whose text is below 7 pt, and titles that a page break could take from their table.
+   * @returns {string[]}
+   */
+  paper() {
+    const wrong = [];
+    for (const svg of document.querySelectorAll("figure > svg:has(text)")) {
+      const text = svg.querySelector("text");
+      const points = parseFloat(getComputedStyle(text).fontSize) * text.getScreenCTM().a * 0.75;
+      if (points < 7) wrong.push(`${svg.parentElement.id} has text of ${points.toFixed(1)} pt`);
+    }
+    for (const title of document.querySelectorAll("caption strong")) {
+      const isShown = getComputedStyle(title).clipPath === "none";
+      const isKept = getComputedStyle(title.closest("caption")).breakAfter === "avoid";
+      if (!isShown || !isKept) wrong.push(`${title.textContent} may be apart from its table`);
+    }
+    return wrong;
+  },
+
+  /**
+   * Scrolls each table. A fixed column must keep its header, and cover no part of another cell's text.
+   * @returns {string[]}
+   */
+  fixedColumns() {
+    const wrong = new Set();
+    const text = document.createRange();
+    for (const box of document.querySelectorAll(".scroll:has(tbody th)")) {
+      const name = box.querySelector("tbody th");
+      if (getComputedStyle(name).position !== "sticky") continue;
+      const table = box.parentElement.id;
+      for (let left = 0; left < box.scrollWidth; left += 45) {
+        box.scrollTo(left, 0);
+        const edge = name.getBoundingClientRect().right;
+        if (Math.abs(box.querySelector("thead th").getBoundingClientRect().right - edge) > 1)
+          wrong.add(`the fixed column of ${table} loses its header`);
+        for (const cell of box.querySelectorAll("tbody tr:nth-child(-n + 20) td")) {
+          text.selectNodeContents(cell);
+          const shown = text.getBoundingClientRect();
+          if (shown.left < edge - 1 && shown.right > edge + 1)
+            wrong.add(`the fixed column of ${table} covers a part of a cell`);
+        }
+      }
+      const last = box.querySelector("thead th:last-child").getBoundingClientRect();
+      if (last.right > box.getBoundingClientRect().right + 1) wrong.add(`${table} is cut off`);
+      box.scrollTo(0, 0);
+    }
+    return [...wrong];
+  },
+
   // Finds texts with too little contrast.
   contrast() {
     const parse = (colour) => {
@@ -144,11 +193,22 @@
           wrong.push(`aria-sort is ${sorts}`);
         moved ||= !same(rows(), written);
         if (new Set(rows()).size !== written.length) wrong.push("rows are lost");
-        if (!number) continue;
         const cells = rows().map((row) => row.cells[at]);
+        // The number that a reader sees at the beginning of each cell.
+        const seen = cells.map(({ textContent }) => {
+          const [, digits] = textContent.match(/^[⚠>≥\s]*([−+-]?[\d,.]+)(?: %.*)?$/) ?? [];
+          return digits && Number(digits.replace("−", "-").replaceAll(",", ""));
+        });
+        const known = seen.filter(Number.isFinite);
+        const sign = order === "ascending" ? 1 : -1;
+        if (known.some((value, nth) => sign * value > sign * known[nth + 1]) && !number)
+          wrong.push(`${head.textContent} ${order}: ${known}`);
+        if (!number) continue;
+        if (cells.some((cell, nth) => Number.isFinite(seen[nth]) && !cell.dataset.value))
+          wrong.push(`${head.textContent} sorts a number as unknown`);
         // Unknown values come last in both orders.
         const ranks = cells.map(({ dataset: { value } }) =>
-          value === undefined ? [1, 0] : [0, value * (order === "ascending" ? 1 : -1)]);
+          value === undefined ? [1, 0] : [0, value * sign]);
         ranks.forEach(([missing, rank], nth) => {
           const [nextMissing, next] = ranks[nth + 1] ?? [1, 0];
           if (missing < nextMissing || (missing === nextMissing && rank <= next)) return;

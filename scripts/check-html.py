@@ -11,7 +11,10 @@
   link leads to one, or to the file of a plot or a table. Tables have captions and column
   headings, and pictures have accessible names.
 - The text is the same without scripts.
-- Column headings sort their table, by mouse and by keyboard, and can restore its original order.
+- Column headings sort their table, by mouse and by keyboard, and can restore its original order. Numbers
+  sort as numbers, also in a column of labels.
+- On paper, the text of plots has at least 7 pt, and a title stays with its table.
+- A fixed column keeps its header, and covers no part of a number wherever scrolling stops.
 
 The script uses the Chrome DevTools protocol over a pipe.
 
@@ -229,6 +232,8 @@ class Report:
             where = f"{how}, {width} pixels, {scheme}, {media}"
             paper = str(media == "print").lower()
             self.add(where, self.browser.ask(f"layout({width}, {paper})"))
+            if scheme == SCHEMES[0]:
+                self.add(where, self.browser.ask("paper()" if media == "print" else "fixedColumns()"))
             contrast = self.browser.ask("contrast()")
             self.add(where, contrast["wrong"])
             self.least_contrast = min(self.least_contrast, contrast["least"] or math.inf)

@@ -1,7 +1,7 @@
 //! Writes reports as HTML pages that load no other files.
 //!
-//! The page is complete without the files that it links, and without its script, which only makes
-//! tables sortable. Text from files is escaped; plots are embedded as they are.
+//! The page is complete without the files that it links, and without its script, which only sorts
+//! tables and fixes their first column. Text from files is escaped; plots are embedded as they are.
 //!
 //! | file | contents |
 //! |---|---|
@@ -29,7 +29,7 @@ const STYLE: &str = include_str!("style.css");
 const SCRIPT: &str = include_str!("script.js");
 
 /// The SHA-256 hash of the script. The Content-Security-Policy allows no other script.
-const SCRIPT_SHA256: &str = "sha256-eThZht5d4pL30nXVVt4Ro5yfkHrpXYx9YU+rBD5Vz74=";
+const SCRIPT_SHA256: &str = "sha256-EdIUWA9/IIBrj65it5t3SYkb8plP6G7Ig8Jnw1SHhZI=";
 
 /// The Content-Security-Policy: the page may run its script and use embedded styles, which plots
 /// have too. It may load nothing.

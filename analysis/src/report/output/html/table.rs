@@ -162,6 +162,7 @@ fn sort_key(cell: &Cell, kind: ColumnKind) -> Option<String> {
     match cell {
         Cell::Number(value) | Cell::Sparse(value) => number(value.value),
         Cell::Interval(low, _) => number(low.value),
+        Cell::Of(count, _) => number(*count as f64),
         Cell::BeyondTimeout => number(f64::INFINITY),
         Cell::Unknown => None,
         Cell::Marked(cell) | Cell::Doubted(cell, _) if kind != ColumnKind::Text => {
@@ -177,7 +178,9 @@ fn sort_key(cell: &Cell, kind: ColumnKind) -> Option<String> {
                 ColumnKind::Text if trimmed == text => None,
                 ColumnKind::Text => Some(trimmed.to_owned()),
                 ColumnKind::Number | ColumnKind::Interval => {
-                    trimmed.replace(',', "").parse().ok().and_then(number)
+                    // A lower bound is sorted by its number.
+                    let digits = trimmed.trim_start_matches(['>', '≥']).replace(',', "");
+                    digits.trim().parse().ok().and_then(number)
                 }
             }
         }
