@@ -63,6 +63,7 @@ impl DisturbanceKind {
             Cause::ListenQueue(_) => DisturbanceKind::ListenQueue,
             Cause::FullMachine(_) => DisturbanceKind::BusyGenerator,
             Cause::OtherPrograms(_) => DisturbanceKind::BackgroundLoad,
+            Cause::BusyDisk(_) => DisturbanceKind::BackgroundWrites,
             Cause::OverShare(_) => DisturbanceKind::OverCpuLimit,
             Cause::Host(_) => DisturbanceKind::CpuSteal,
             Cause::Stall(_) => DisturbanceKind::GeneratorStall,
@@ -109,9 +110,6 @@ pub(super) fn harmful_disturbances<'a>(
         let causes = run.causes().into_iter();
         let kinds = causes.filter_map(DisturbanceKind::from_cause);
         found.extend(kinds.map(|kind| (run, kind)));
-        if run.busy_disk.is_some() {
-            found.push((run, DisturbanceKind::BackgroundWrites));
-        }
     }
     for stall in stalls(group, data) {
         found.push((stall.run, DisturbanceKind::Stall));
@@ -133,7 +131,6 @@ fn agrees_with_undisturbed(group: &Group<'_>, data: &Data) -> bool {
     let trials = relevant_runs(group).len();
     let mut undisturbed = group.included_runs.clone();
     undisturbed.retain(|run| run.causes().is_empty() && !(drifts && run.is_unsteady()));
-    undisturbed.retain(|run| run.busy_disk.is_none());
     undisturbed.retain(|run| !stalls.iter().any(|stall| std::ptr::eq(stall.run, *run)));
     if undisturbed.len() < MIN_TRIALS || undisturbed.len() * 2 <= trials {
         return false;

@@ -202,15 +202,14 @@ impl<'a> Capacity<'a> {
         });
         let runs: Vec<&Run> = failed_probes.filter_map(|probe| self.run(probe)).collect();
         let causes = runs.iter().flat_map(|run| run.causes());
-        let outside_causes =
-            causes.filter(|cause| matches!(cause, Cause::OtherPrograms(_) | Cause::Host(_)));
-        let mut kinds: Vec<_> = outside_causes
-            .filter_map(DisturbanceKind::from_cause)
-            .collect();
-        if runs.iter().any(|run| run.busy_disk.is_some()) {
-            kinds.push(DisturbanceKind::BackgroundWrites);
-        }
-        distinct(kinds.into_iter().map(Distortion::Disturbance))
+        let outside_causes = causes.filter(|cause| {
+            matches!(
+                cause,
+                Cause::OtherPrograms(_) | Cause::BusyDisk(_) | Cause::Host(_)
+            )
+        });
+        let kinds = outside_causes.filter_map(DisturbanceKind::from_cause);
+        distinct(kinds.map(Distortion::Disturbance))
     }
 
     /// Describes the SLO. It is empty if `suite.toml` is missing.

@@ -1,10 +1,13 @@
-//! Decides whether other programs slowed a run's fsyncs by writing to its disk.
+//! Decides whether other programs disturbed a run by writing to its disk.
 //!
-//! ⚠ A slow disk alone is a condition of the experiment, and writes alone may be harmless. Only
-//! both together disturb a run.
+//! ⚠ A slow disk alone is a condition of the experiment, and writes cannot disturb a run that hardly
+//! waits for the disk. Only both together are a cause. The time of a flush does not show the harm:
+//! a write may spend most of its time in the disk's queue, before its flush begins.
 
-use telegraft_formats::results::{Environment, LogStorage, Measurement, RunLine};
+use telegraft_formats::results::cause::Cause;
+use telegraft_formats::results::{ArrivalModel, LogStorage, Measurement, RunLine};
 
+use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
 use crate::lists::distinct;
@@ -14,67 +17,71 @@ const MIN_BYTES_PER_S: f64 = 10e6;
 const MIN_SHARE_OF_BYTES: f64 = 0.5;
 /// They must also have written this much for each flush. A journal writes only a few blocks.
 const MIN_BYTES_PER_FLUSH: f64 = 128.0 * 1024.0;
-/// Flushes must have taken this many times as long as usual.
-const MIN_SLOWDOWN: f64 = 3.0;
-/// Flushes must have taken this share of the measured time.
+/// The run must have waited for the disk for this share of the measured time.
 const MIN_SHARE_OF_TIME: f64 = 0.1;
+/// A log write includes `--sync-time` and the lateness of its timer. So it shows a wait for the disk
+/// only if it took this many times as long.
+const MIN_FACTOR_OVER_SYNC_TIME: f64 = 1.5;
 /// A user's program is taken to fsync from this many flushes for each write on.
 const MIN_FLUSHES_PER_WRITE: f64 = 0.5;
 
-/// The writes of other programs in a run, and their effect.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct BusyDisk {
-    pub(crate) others_bytes_per_s: f64,
-    pub(crate) flush_us: f64,
-    pub(crate) usual_flush_us: f64,
-}
+/// The stage in `stages.csv` of one write to the log with its fdatasync.
+const LOG_SYNC: &str = "log_sync";
 
 /// Sets `busy_disk` in the runs of one directory.
-pub(super) fn assign(runs: &mut [Run], environment: Option<&Environment>) {
+pub(super) fn assign(runs: &mut [Run]) {
     // Another program's flushes spoil the fsync check, so any run of the same system may show it.
     let lines = runs.iter().map(Run::line);
     let fsyncing = lines.filter(|line| line.flushes_per_write >= Some(MIN_FLUSHES_PER_WRITE));
     let known_to_fsync = distinct(fsyncing.map(|line| line.system.clone()));
     for run in runs {
         let line = run.line();
-        let waits_for_flushes = if has_system_file(line) {
+        let fsyncs = if has_system_file(line) {
             known_to_fsync.contains(&line.system)
         } else {
             line.durability == LogStorage::Fsync
         };
-        if waits_for_flushes {
-            run.busy_disk = BusyDisk::find(line, environment);
+        if fsyncs && waited_for_disk(run) {
+            run.busy_disk = heavy_writes_per_s(line).map(Cause::BusyDisk);
         }
     }
 }
 
-impl BusyDisk {
-    fn find(line: &RunLine, environment: Option<&Environment>) -> Option<BusyDisk> {
-        let measured = |column| line.measures.value(column);
-        let others_bytes = measured(Measurement::DiskOthersBytes)?;
-        let flushes = measured(Measurement::DiskFlushes)?;
-        let flush_us = measured(Measurement::FlushUs)?;
-        // The other program may have run during the probe, and the mean since the boot includes
-        // bulk writes. Both can only be too high, so the lower one is used.
-        let mut usual_flush_us = measured(Measurement::FlushBeforeUs)?;
-        if let Some(probe) = environment.and_then(|machine| machine.fdatasync_overwrite) {
-            usual_flush_us = usual_flush_us.min(probe.p50_us);
-        }
-        let others_bytes_per_s = others_bytes / line.duration_s;
-        let wrote_much = others_bytes_per_s >= MIN_BYTES_PER_S
-            && others_bytes >= MIN_SHARE_OF_BYTES * measured(Measurement::DiskWrittenBytes)?
-            && others_bytes >= MIN_BYTES_PER_FLUSH * flushes;
-        // `--sync-time` hides a shorter flush.
-        let was_slower = flush_us >= MIN_SLOWDOWN * usual_flush_us
-            && flush_us > line.sync_time_us.unwrap_or(0) as f64
-            && flushes * flush_us / 1e6 >= MIN_SHARE_OF_TIME * line.duration_s;
-        if !(wrote_much && was_slower) {
-            return None;
-        }
-        Some(BusyDisk {
-            others_bytes_per_s,
-            flush_us,
-            usual_flush_us,
-        })
+/// Returns the bytes per second that other programs wrote, if these were many.
+fn heavy_writes_per_s(line: &RunLine) -> Option<f64> {
+    let measured = |column| line.measures.value(column);
+    let bytes = measured(Measurement::DiskOthersBytes)?;
+    let bytes_per_s = bytes / line.duration_s;
+    let is_heavy = bytes_per_s >= MIN_BYTES_PER_S
+        && bytes >= MIN_SHARE_OF_BYTES * measured(Measurement::DiskWrittenBytes)?
+        && bytes >= MIN_BYTES_PER_FLUSH * measured(Measurement::DiskFlushes)?;
+    is_heavy.then_some(bytes_per_s)
+}
+
+/// Whether the disk's flushes or a replica's log writes took a notable share of the time. A slowed
+/// run flushes less often, so the flushes alone could hide it.
+fn waited_for_disk(run: &Run) -> bool {
+    let line = run.line();
+    let measured = |column| line.measures.value(column).unwrap_or(0.0);
+    let took_long =
+        |count: f64, mean_us: f64| count * mean_us / 1e6 >= MIN_SHARE_OF_TIME * line.duration_s;
+    // `--sync-time` hides a shorter wait.
+    let sync_time_us = line.sync_time_us.unwrap_or(0) as f64;
+    let flush_us = measured(Measurement::FlushUs);
+    if flush_us > sync_time_us && took_long(measured(Measurement::DiskFlushes), flush_us) {
+        return true;
     }
+    let is_long_wait = |count: u64, mean_us: Option<f64>| {
+        let mean_us = mean_us.unwrap_or(0.0);
+        mean_us > MIN_FACTOR_OVER_SYNC_TIME * sync_time_us && took_long(count as f64, mean_us)
+    };
+    if run.stages.is_empty() {
+        // Other systems do not time their log writes. Those of a closed loop limit its throughput.
+        let sends = run
+            .row(SEND)
+            .filter(|_| line.arrival == ArrivalModel::Closed);
+        return sends.is_some_and(|row| is_long_wait(row.ok, row.response_mean_us));
+    }
+    let mut log_writes = run.stages.iter().filter(|row| row.stage == LOG_SYNC);
+    log_writes.any(|row| is_long_wait(row.count, row.mean_us))
 }

@@ -152,7 +152,7 @@ impl Data {
             run.source = index;
             run.machine_and_build = machine_and_build;
         }
-        busy_disk::assign(&mut directory.runs, source.environment.as_ref());
+        busy_disk::assign(&mut directory.runs);
         self.sources.push(source);
         Ok(directory)
     }

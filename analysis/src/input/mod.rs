@@ -11,7 +11,7 @@
 //! | `resources.rs`, `positions.rs` | a run's CPU, memory and messages, and the lag and catch-up of its replicas |
 //! | `load_shape.rs` | a run's rates of bytes and of deliveries |
 //! | `faults.rs`, `old_faults.rs`, `phases.rs` | a run's faults and their outages, also in old results, and the phases between them |
-//! | `busy_disk.rs` | the runs whose fsyncs other programs slowed |
+//! | `busy_disk.rs` | the runs whose disk other programs kept busy |
 //! | `leaders.rs` | a run's changes of leader |
 //! | `locate.rs` | which results a path stands for |
 //! | `arguments.rs` | the paths and the named experiments of a command line |
@@ -30,7 +30,7 @@
 
 pub(crate) mod arguments;
 pub(crate) mod audit_row;
-pub(crate) mod busy_disk;
+mod busy_disk;
 pub(crate) mod cluster;
 pub(crate) mod counter;
 pub(crate) mod criterion;

@@ -18,7 +18,6 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::FaultTarget;
 
-use crate::input::busy_disk::BusyDisk;
 use crate::input::cluster::Cluster;
 use crate::input::counter::Successes;
 use crate::input::definition::Variant;
@@ -54,8 +53,8 @@ pub(crate) struct Run {
     /// The operations to which a counter is related if it covers only some seconds.
     pub(crate) successes: Successes,
     pub(crate) failed_requests: FailedRequests,
-    /// The writes of other programs, if they slowed the run's fsyncs.
-    pub(crate) busy_disk: Option<BusyDisk>,
+    /// The one cause that the run's line alone cannot show. [`Run::causes`] includes it.
+    pub(crate) busy_disk: Option<Cause>,
     pub(crate) load_shape: LoadShape,
     /// The share of the operations that the workload allows to fail; none if the workload is unknown.
     pub(crate) error_limit: Option<f64>,
@@ -220,7 +219,9 @@ impl Run {
 
     /// Returns what limited or disturbed the run.
     pub(crate) fn causes(&self) -> Vec<Cause> {
-        causes(self.line())
+        let mut found = causes(self.line());
+        found.extend(self.busy_disk);
+        found
     }
 
     /// Whether the run is long enough to show effects that grow slowly, and to tell them from a

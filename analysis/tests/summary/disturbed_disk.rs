@@ -1,4 +1,6 @@
-//! A run is marked only if other programs wrote much to its disk, and its fsyncs were slower.
+//! A run is marked only if other programs wrote much to its disk, and the run waited for that disk.
+
+use std::fs;
 
 use telegraft_test_support::{ensure_column, set_cells};
 
@@ -16,6 +18,11 @@ const DISTURBED: [(&str, &str); 5] = [
 
 /// Returns the summary of a disturbed run, after these changes to its cells.
 fn summary_with(changes: &[(&str, &str)]) -> String {
+    summary_with_log_writes(changes, Some((20, 2_000)))
+}
+
+/// Like [`summary_with`], with the number of a replica's log writes, and their mean time in µs.
+fn summary_with_log_writes(changes: &[(&str, &str)], log_writes: Option<(u32, u32)>) -> String {
     let dir = tempfile::tempdir().unwrap();
     let variant: Variant = Box::new(|row| row.duration_s = 1.0);
     steady_sweep(dir.path(), 1, &[variant]);
@@ -24,19 +31,54 @@ fn summary_with(changes: &[(&str, &str)]) -> String {
         ensure_column(&path, column);
         set_cells(&path, column, value, |line, _| line > 1);
     }
+    if let Some((count, mean_us)) = log_writes {
+        let header = "schema_version,run_id,replica,stage,count,mean_us,p50_us,p90_us,p99_us";
+        let row =
+            format!("1,variant-0-t1,1,log_sync,{count},{mean_us},{mean_us},{mean_us},{mean_us}");
+        fs::write(dir.path().join("stages.csv"), format!("{header}\n{row}\n")).unwrap();
+    }
     printed(&draft(dir.path()))
 }
 
 #[test]
-fn writes_of_other_programs_that_slow_the_flushes_are_marked() {
+fn heavy_writes_of_other_programs_are_marked() {
     assert_order(
         &summary_with(&[]),
         &[
             "⚠ may be distorted by background disk writes",
-            "a flush took 2.00 ms instead of the usual 0.100 ms, beside up to 300 MB/s",
+            "other programs wrote up to 300 MB/s",
             "another disk",
         ],
     );
+}
+
+#[test]
+fn fast_flushes_do_not_hide_a_busy_disk() {
+    let text = summary_with(&[("flush_us", "120"), ("disk_flushes", "1000")]);
+    assert!(text.contains("disk writes"), "{text}");
+}
+
+#[test]
+fn a_run_that_seldom_flushed_is_judged_by_its_log_writes() {
+    for (sync_time_us, arrival, log_writes, is_marked) in [
+        ("", "closed", Some((100, 9_000)), true),
+        ("1000", "closed", Some((100, 9_000)), true),
+        ("8000", "closed", Some((100, 9_000)), false),
+        ("", "open", Some((100, 300)), false),
+        // Another system does not time its log writes.
+        ("", "closed", None, true),
+        ("", "open", None, false),
+    ] {
+        let changes = [
+            ("flush_us", "150"),
+            ("response_mean_us", "2000"),
+            ("sync_time_us", sync_time_us),
+            ("arrival", arrival),
+        ];
+        let text = summary_with_log_writes(&changes, log_writes);
+        let case = (sync_time_us, arrival, log_writes);
+        assert_eq!(text.contains("disk writes"), is_marked, "{case:?}: {text}");
+    }
 }
 
 #[test]
@@ -54,9 +96,8 @@ fn a_slow_disk_or_harmless_writes_get_no_mark() {
         &[("disk_written_bytes", "900000000")],
         // The bytes are a few blocks for each flush, as in a journal.
         &[("disk_flushes", "10000")],
-        // The flushes took hardly any time, or no longer than usual.
+        // The flushes took hardly any time.
         &[("disk_flushes", "20")],
-        &[("flush_us", "250"), ("disk_flushes", "1000")],
         &[("sync_time_us", "5000")],
         &[("durability", "none")],
     ] {

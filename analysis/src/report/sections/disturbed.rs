@@ -12,7 +12,6 @@ use crate::groups::disturbance::{DisturbanceKind, drifting_runs, relevant_runs};
 use crate::groups::group::Group;
 use crate::groups::stalls::{Stall, stalls};
 use crate::groups::steady_state;
-use crate::input::busy_disk::BusyDisk;
 use crate::input::run::Run;
 use crate::lists::{distinct, join_non_empty, listed, text_if};
 use crate::number::{sig3, signed_percent};
@@ -26,8 +25,6 @@ const MAX_CONFIGURATIONS: usize = 2;
 
 /// A warning names up to so many workloads.
 const MAX_WORKLOADS: usize = 4;
-
-const DISK_ADVICE: &str = "Let the other programs finish, or put --out on another disk.";
 
 /// All runs that one kind of disturbance has hit.
 struct DisturbedRuns<'c, 'a> {
@@ -44,8 +41,6 @@ enum Evidence<'a> {
         worst: Cause,
         arrival: ArrivalModel,
     },
-    /// The run with the slowest flushes.
-    Disk(BusyDisk),
     /// At least one stall, from the shortest to the longest.
     Stalls(Vec<Stall<'a>>),
     Unsteady {
@@ -90,7 +85,6 @@ fn warning(context: &Context<'_>, kinds: &[DisturbedRuns<'_, '_>], audience: Aud
     }
     let remedies = kinds.iter().filter_map(|runs| match runs.evidence {
         Evidence::Cause { worst, arrival } => Some(advice(context, worst, arrival, audience)),
-        Evidence::Disk(_) => Some(audience.advice(DISK_ADVICE)),
         Evidence::Stalls(_) | Evidence::Unsteady { .. } => None,
     });
     text + &distinct(remedies).concat()
@@ -165,17 +159,6 @@ fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<DisturbedRuns<'c, 'a>> 
             all.push(DisturbedRuns::new(context, kind, evidence, hit.collect()));
         }
     }
-    let busy_disks = runs().filter_map(|run| run.busy_disk);
-    if let Some(worst) = busy_disks.max_by(|a, b| a.flush_us.total_cmp(&b.flush_us)) {
-        let hit = runs().filter(|run| run.busy_disk.is_some()).collect();
-        let kind = DisturbanceKind::BackgroundWrites;
-        all.push(DisturbedRuns::new(
-            context,
-            kind,
-            Evidence::Disk(worst),
-            hit,
-        ));
-    }
     let mut stalls: Vec<_> = context
         .groups
         .iter()
@@ -227,9 +210,7 @@ impl<'c, 'a> DisturbedRuns<'c, 'a> {
     fn name(&self) -> String {
         match self.evidence {
             Evidence::Unsteady { .. } => "no steady state".to_owned(),
-            Evidence::Cause { .. } | Evidence::Disk(_) | Evidence::Stalls(_) => {
-                self.kind.to_string()
-            }
+            Evidence::Cause { .. } | Evidence::Stalls(_) => self.kind.to_string(),
         }
     }
 
@@ -256,14 +237,6 @@ impl<'c, 'a> DisturbedRuns<'c, 'a> {
         let runs = some_of(self.runs.len(), total, "run");
         match &self.evidence {
             Evidence::Cause { worst, .. } => format!("In {runs}, {worst:#}."),
-            Evidence::Disk(worst) => format!(
-                "In {runs}, other programs wrote to the replicas' disk, and its fsyncs were \
-                 slower. At worst, a flush took {} ms instead of the usual {} ms, beside up to {} MB/s \
-                 of other writes.",
-                sig3(worst.flush_us / 1e3),
-                sig3(worst.usual_flush_us / 1e3),
-                sig3(worst.others_bytes_per_s / 1e6)
-            ),
             Evidence::Stalls(stalls) => {
                 let longest = &stalls[stalls.len() - 1];
                 let is_expected = |run: &&Run| self.kind.is_expected_in(run.config());

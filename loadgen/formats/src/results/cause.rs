@@ -1,8 +1,8 @@
 //! What limited or disturbed a run, and what to change. The terminal, the reports, `find-max` and
 //! `compare` all take their words from here.
 //!
-//! A cause is derived from the run's line in `runs.csv` alone, so older results have causes too. A
-//! cause never makes a run invalid.
+//! A cause is derived from the result files, so older results have causes too. [`causes`] finds
+//! those that the run's line in `runs.csv` shows by itself. A cause never makes a run invalid.
 
 use std::fmt;
 use std::mem::discriminant;
@@ -52,6 +52,8 @@ pub enum Cause {
     Generator(f64),
     /// Background load took this fraction of the CPU time.
     OtherPrograms(f64),
+    /// Other programs wrote this many bytes per second to the disk that the replicas waited for.
+    BusyDisk(f64),
     /// A replica exceeded its CPU limit by this fraction.
     OverShare(f64),
     /// CPU steal reached this fraction of the CPU time.
@@ -319,6 +321,7 @@ impl Cause {
             }
             Cause::OverShare(_) => "Use a larger --cpus or a longer --duration.",
             Cause::OtherPrograms(_) => "Close the other programs, and measure again.",
+            Cause::BusyDisk(_) => "Let the other programs finish, or put --out on another disk.",
             Cause::Host(_) | Cause::Stall(_) => "Measure again, or on a quieter machine.",
             Cause::Backlog(..) if is_trace => "Use a lower --speed.",
             Cause::Backlog(..) => "Use a lower --rate.",
@@ -381,6 +384,7 @@ impl fmt::Display for Cause {
             Cause::ListenQueue(count) => format!("a listen queue overflowed {up_to}{}", counted(count as usize, "time")),
             Cause::Generator(fraction) => format!("a load generator thread was {} busy", percent(fraction)),
             Cause::OtherPrograms(fraction) => format!("background load took {} of the CPU time", percent(fraction)),
+            Cause::BusyDisk(bytes_per_s) => format!("other programs wrote {up_to}{} MB/s to the replicas' disk", with_commas(&format!("{:.0}", bytes_per_s / 1e6))),
             Cause::OverShare(excess) => format!("a replica exceeded its CPU limit by {}", percent(excess)),
             Cause::Host(fraction) => format!("CPU steal reached {}", percent(fraction)),
             Cause::Backlog(us, count) => format!("the cluster fell behind, and {} for one of {count} busy connections", wait(us)),
