@@ -118,7 +118,7 @@ fn regressions_have_their_own_exit_code() {
             &single,
             "5%",
             1,
-            "Not tested: YCSB: 3 valid trials in A and 1 in B",
+            "Not tested: YCSB: 3 usable trials in A and 1 in B",
         ),
         (&slower, "5", 2, "add a percent sign"),
         (&slower, "five", 2, "such as 5%"),

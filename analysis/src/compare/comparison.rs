@@ -63,14 +63,16 @@ pub struct Comparison {
     /// The largest change that does not matter, as a fraction.
     pub(super) noise: f64,
     pub(super) pairs: Vec<Pair>,
-    /// The result rows, computed from the valid trials.
+    /// The result rows, computed from the included trials.
     pub(super) rows: Vec<MetricRow>,
-    /// For each configuration with stalls, how many valid trials stalled on each side.
+    /// For each configuration with stalls, how many included trials stalled on each side.
     pub(super) stalls: Vec<Stalls>,
     /// Configurations without a counterpart.
     pub(super) unpaired: Vec<Unpaired>,
-    /// The invalid runs, which the comparison leaves out.
+    /// The invalid runs that the comparison leaves out.
     pub(super) invalid: Vec<InvalidRun>,
+    /// The invalid runs at which the system may be at fault, and not only the measurement.
+    pub(super) failed: Vec<InvalidRun>,
     /// Facts that may invalidate the comparison.
     pub(super) warnings: Vec<String>,
     /// Why a report would mark the compared configurations.
@@ -98,7 +100,7 @@ pub(super) struct Unpaired {
     pub(super) configuration: String,
 }
 
-/// An invalid run, which the comparison leaves out.
+/// An invalid run.
 #[derive(Debug, Serialize)]
 pub(super) struct InvalidRun {
     /// The letter of the run's side. A comparison within one directory always uses the first
@@ -109,9 +111,6 @@ pub(super) struct InvalidRun {
     /// The run's verdict, by which similar runs are listed together.
     #[serde(skip)]
     pub(super) verdict: OrOther<RunVerdict>,
-    /// Whether the system may be at fault, and not only the measurement.
-    #[serde(skip)]
-    pub(super) has_failed: bool,
 }
 
 impl Comparison {
@@ -135,6 +134,7 @@ impl Comparison {
             stalls: Vec::new(),
             unpaired: Vec::new(),
             invalid: Vec::new(),
+            failed: Vec::new(),
             warnings: Vec::new(),
             doubts: Vec::new(),
             gaps: Vec::new(),
@@ -146,12 +146,12 @@ impl Comparison {
         }
     }
 
-    /// Explains why a side has no valid trial. Returns `None` if both sides have one.
-    pub(super) fn why_no_valid_trials(&self) -> Option<String> {
+    /// Explains why a side has no included trial. Returns `None` if both sides have one.
+    pub(super) fn why_no_trials(&self) -> Option<String> {
         let lacks_valid_trials = |side: &usize| {
             self.pairs
                 .iter()
-                .all(|pair| pair.sides[*side].iter().all(|trial| trial.is_invalid))
+                .all(|pair| pair.sides[*side].iter().all(|trial| trial.is_excluded))
         };
         let empty_sides: Vec<usize> = (0..2).filter(lacks_valid_trials).collect();
         let is_on_empty_side = |run: &&InvalidRun| {
@@ -183,7 +183,7 @@ impl Comparison {
         self.short_names = short_names;
     }
 
-    /// Compares the valid trials of each pair of configurations.
+    /// Compares the included trials of each pair of configurations.
     pub(super) fn compare_pairs(&mut self, pairs: Vec<Pair>) {
         self.pairs = pairs;
         // Intervals between the values of a setting are not widened for multiple tests, so that
@@ -192,7 +192,7 @@ impl Comparison {
             Compared::Setting(_) => Correction::Uncorrected,
             _ => Correction::Bonferroni,
         };
-        (self.rows, self.stalls) = self.compare(Selection::Valid, correction);
+        (self.rows, self.stalls) = self.compare(Selection::Included, correction);
         self.doubts = self.doubts_of_pairs();
     }
 
@@ -245,7 +245,6 @@ impl Comparison {
                     for clause in [data.missing_runs(), data.program_changes()].concat() {
                         self.warnings.push(format!("{in_side}{clause}"));
                     }
-                    self.warnings.extend(late_runs_warning(&data, &side_suffix));
                     for note in poll_notes(&data) {
                         if !self.poll_notes.contains(&note) {
                             self.poll_notes.push(note);
@@ -285,33 +284,20 @@ impl Comparison {
             let text = format!("excluded (no readable row): {runs} of {side}");
             self.warnings.push(text);
         }
-        let invalid = data.runs.iter().filter(|run| !run.valid());
-        self.invalid.extend(invalid.map(|run| InvalidRun {
+        let describe = |run: &Run| InvalidRun {
             side,
             run: run.name.clone(),
             why: invalid_reason(run),
             verdict: run.line().verdict.clone(),
-            has_failed: has_failed(run),
-        }));
+        };
+        let excluded = data.runs.iter().filter(|run| !run.is_included());
+        self.invalid.extend(excluded.map(describe));
+        let failed = data.runs.iter().filter(|run| has_failed(run));
+        self.failed.extend(failed.map(describe));
         let problems = data.problems.into_iter();
         self.problems
             .extend(problems.map(|problem| (side, problem)));
     }
-}
-
-/// Warns that a comparison leaves out late runs. Their verdict depends on their own p99, so it hits
-/// the fast ones.
-fn late_runs_warning(data: &Data, side_suffix: &str) -> Option<String> {
-    let is_late =
-        |run: &&Run| !run.valid() && run.sole_verdict() == Some(RunVerdict::ScheduleMissed);
-    let late = data.runs.iter().filter(is_late).count();
-    if late == 0 || !data.runs.iter().any(Run::valid) {
-        return None;
-    }
-    Some(format!(
-        "excluded (schedule lag): {}{side_suffix}. The remaining trials may be the slower ones",
-        counted(late, "run")
-    ))
 }
 
 /// Whether a run has another flaw than an overloaded generator or an interruption.

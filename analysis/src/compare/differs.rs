@@ -1,10 +1,11 @@
 //! Finds confounders: differences between the sides other than the one that is compared.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashMap};
 use std::time::SystemTime;
 
 use telegraft_formats::results::utc;
 
+use super::side::Side;
 use crate::input::data::Data;
 use crate::input::machine_and_build::{BUILD, HOST, MACHINE, OfEnvironment};
 use crate::input::run::Run;
@@ -20,10 +21,6 @@ pub(super) const SAME_BINARY: &str =
 /// The warning if the sides come from different tools.
 pub(super) const OTHER_TOOL: &str = "different tools measured the sides, with different loads on \
      different systems: the cause of any difference is unknown";
-
-/// The warning if one of several sides does not say when it was measured.
-pub(super) const NO_TIMESTAMPS: &str =
-    "some files have no timestamp, so the trend follows the argument order";
 
 /// The warning for directories that were measured one after the other.
 pub(super) const NOT_INTERLEAVED: &str = "the directories were measured at different times: machine \
@@ -125,8 +122,11 @@ impl BothSides<'_> {
     /// Warns about runs that are on both sides.
     fn shared_runs_warning(&self) -> Option<String> {
         let [a, b] = self.data;
-        let in_a: HashSet<RunKey<'_>> = keys(a).collect();
-        let count = keys(b).filter(|key| in_a.contains(key)).count();
+        let in_a: HashMap<RunKey<'_>, &Run> = keys(a).zip(&a.runs).collect();
+        let is_in_a = |(key, run): &(RunKey<'_>, &Run)| {
+            in_a.get(key).is_some_and(|other| other.rows == run.rows)
+        };
+        let count = keys(b).zip(&b.runs).filter(is_in_a).count();
         let [letter_a, letter_b] = self.letters;
         let runs_are = match count {
             0 => return None,
@@ -158,6 +158,18 @@ impl BothSides<'_> {
             "{letter_a} was measured from {a_from} to {a_to}, {letter_b} from {b_from} to {b_to}: machine \
              drift can look like a change in the program"
         ))
+    }
+}
+
+/// Says which runs are on both sides. They pull every ratio towards 1, and so can hide a regression.
+pub(super) fn shared_runs(sides: [&Side; 2], letters: [&str; 2]) -> Option<String> {
+    match sides {
+        [Side::Results(a), Side::Results(b)] => {
+            let data = [&**a, &**b];
+            BothSides { data, letters }.shared_runs_warning()
+        }
+        [Side::OtherTool(a), Side::OtherTool(b)] => a.shared_trials_warning(b),
+        _ => None,
     }
 }
 

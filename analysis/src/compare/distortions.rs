@@ -19,10 +19,11 @@ pub(super) struct SideDoubt {
     pub(super) doubt: Doubt,
 }
 
-/// Returns the distortions of the valid ones among `runs`, because only these are compared. It
+/// Returns the distortions of the included ones among `runs`, because only these are compared. It
 /// leaves out those that the warnings on the runs' causes name. `groups` cover the whole result.
-pub(super) fn of_valid_runs(runs: &[&Run], groups: &[Group<'_>]) -> Vec<Distortion> {
-    let is_compared = |run: &&Run| run.valid() && runs.iter().any(|own| std::ptr::eq(*own, *run));
+pub(super) fn of_included_runs(runs: &[&Run], groups: &[Group<'_>]) -> Vec<Distortion> {
+    let is_compared =
+        |run: &&Run| run.is_included() && runs.iter().any(|own| std::ptr::eq(*own, *run));
     let mut distortions = Vec::new();
     for group in groups {
         let compared: Vec<&Run> = group.runs.iter().copied().filter(is_compared).collect();

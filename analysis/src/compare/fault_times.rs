@@ -35,7 +35,12 @@ pub(super) fn readings(run: &Run) -> Vec<Reading> {
     let outage = run.outage().map(|outage| {
         // An ordinary gap counts as 0, although the fault may have caused it.
         let ignored_ms = run.gap_after_faults_ms().unwrap_or(0.0) - outage.ms;
-        reading(Statistic::Outage, outage.ms, outage.is_unended, ignored_ms)
+        reading(
+            Statistic::Outage,
+            outage.ms,
+            outage.is_lower_bound,
+            ignored_ms,
+        )
     });
     let catch_up = run.catch_up().map(|took| {
         let poll_ms = PositionRow::POLL_INTERVAL_MS as f64;

@@ -9,7 +9,7 @@
 //! | `rows.rs`, `stalls.rs` | the ratios with their intervals, and how many trials stalled |
 //! | `fault_times.rs` | the write outage, the catch-up time and the join time |
 //! | `comparison.rs` | the result of a comparison |
-//! | `trend.rs`, `trend_rows.rs` | three or more sides in order of time |
+//! | `trend.rs`, `trend_rows.rs` | three or more sides |
 //! | `regressions.rs`, `judgement.rs` | changes for the worse beyond a limit |
 //! | `control.rs`, `differs.rs` | machine drift, and other confounders |
 //! | `distortions.rs` | warnings about the values that a report would mark |
@@ -122,6 +122,9 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
             )
         }
     };
+    comparison
+        .gaps
+        .extend(differs::shared_runs([&a, &b], letters));
     comparison.compare_pairs(pairs);
     for (letter, names) in letters.into_iter().zip(unpaired) {
         comparison.add_unpaired(letter, names);

@@ -28,7 +28,7 @@ use crate::report::document::text::shortened;
 use crate::report::document::{Doubt, RowFacts};
 use crate::report::wording::notes;
 
-/// A configuration and its trials. A configuration without a valid trial is kept too, so that the
+/// A configuration and its trials. A configuration without an included trial is kept too, so that the
 /// comparison can name it.
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
@@ -47,9 +47,9 @@ pub(super) struct Configuration {
     /// The text of the system file, if the system has one.
     system_file: Option<String>,
     definition: Definition,
-    /// See [`distortions::of_valid_runs`].
+    /// See [`distortions::of_included_runs`].
     distortions: Vec<Distortion>,
-    /// The facts of the valid trials, without a name.
+    /// The facts of the included trials, without a name.
     facts: RowFacts,
 }
 
@@ -77,6 +77,8 @@ pub(super) struct Pair {
     /// Whether both sides have the same schedule of faults. Only then are the times after the
     /// faults compared.
     pub(super) has_same_faults: bool,
+    /// See [`Configuration::has_faults_in_other_duration`].
+    pub(super) has_faults_in_other_duration: bool,
 }
 
 /// What the sides of a pair measured.
@@ -100,11 +102,11 @@ const MAX_QUOTED_CHARS: usize = 300;
 /// Which trials a comparison uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Selection {
-    /// The valid trials.
-    Valid,
-    /// All trials, including the invalid ones.
+    /// The included trials.
+    Included,
+    /// All trials, also the excluded ones.
     All,
-    /// The valid trials that did not stall and are not outliers; see [`OUTLIER_FACTOR`].
+    /// The included trials that did not stall and are not outliers; see [`OUTLIER_FACTOR`].
     WithoutStalls,
 }
 
@@ -132,8 +134,8 @@ fn select_trials(side: &[Trial], selection: Selection, stall_us: u64) -> Vec<Tri
         .map_or(0.0, |spread| spread.median * OUTLIER_FACTOR);
     let is_selected = |trial: &&Trial| match selection {
         Selection::All => true,
-        _ if trial.is_invalid => false,
-        Selection::Valid => true,
+        _ if trial.is_excluded => false,
+        Selection::Included => true,
         Selection::WithoutStalls => {
             slowest_percentile(trial) <= outlier_threshold
                 && !trial.waits.is_some_and(|waits| waits.has_stall(stall_us))
@@ -281,7 +283,16 @@ impl Configuration {
                 ..side.facts.clone()
             }),
             has_same_faults: self.faults() == other.faults(),
+            has_faults_in_other_duration: self.has_faults_in_other_duration(other),
         }
+    }
+
+    /// Whether a side has faults, and the trials differ in duration. An outage weighs more in a
+    /// shorter trial, so such sides get no ratio, as in a report.
+    pub(super) fn has_faults_in_other_duration(&self, other: &Configuration) -> bool {
+        let [own, others] = [self, other].map(|side| Some(side.trial_length()?.limit));
+        let has_faults = self.facts.has_faults || other.facts.has_faults;
+        has_faults && own.zip(others).is_some_and(|(own, others)| own != others)
     }
 
     /// Returns the length of the trials, rounded to microseconds. A stress run's is measured.
@@ -504,12 +515,6 @@ pub(super) fn configurations_by_machine_and_build(
     group_into_configurations(data, |run| run.machine_and_build, parts)
 }
 
-fn facts_of_valid_runs(runs: Vec<&Run>) -> RowFacts {
-    let mut group = Group::new(runs);
-    group.keep_only_valid_runs();
-    notes::facts(&group, String::new())
-}
-
 /// Groups runs with the same hash, workload, system, replicas, machine and build into
 /// configurations.
 ///
@@ -539,8 +544,8 @@ fn group_into_configurations(
         machine_and_build: machine_and_build(runs[0]),
         system_file: system_file(data, runs[0]),
         definition: Definition::new(data, runs[0]),
-        distortions: distortions::of_valid_runs(&runs, &report_groups),
-        facts: facts_of_valid_runs(runs),
+        distortions: distortions::of_included_runs(&runs, &report_groups),
+        facts: notes::facts(&Group::new(runs), String::new()),
     };
     let mut configurations: Vec<Configuration> = groups.into_iter().map(configuration).collect();
     let rows: Vec<RunLine> = configurations
@@ -756,7 +761,7 @@ pub(super) fn arrow(from: &str, to: &str) -> String {
 /// The configurations, split into odd and even trials.
 pub(super) struct Halves {
     pub(super) pairs: Vec<Pair>,
-    /// The names of the configurations that have no valid trial in one half.
+    /// The names of the configurations that have no included trial in one half.
     pub(super) unpaired: Vec<String>,
 }
 
@@ -768,7 +773,7 @@ pub(super) fn halves(configurations: &[Configuration]) -> Halves {
     for configuration in configurations {
         let trials = configuration.trials.iter().cloned();
         let (odd, even): (Vec<Trial>, Vec<Trial>) = trials.partition(|trial| trial.number % 2 == 1);
-        let all_invalid = |half: &[Trial]| half.iter().all(|trial| trial.is_invalid);
+        let all_invalid = |half: &[Trial]| half.iter().all(|trial| trial.is_excluded);
         if all_invalid(&odd) || all_invalid(&even) {
             unpaired.push(configuration.name());
         } else {

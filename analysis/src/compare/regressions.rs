@@ -35,12 +35,12 @@ impl Comparison {
     /// above `limit` is lowered to it.
     pub fn find_regressions(&mut self, limit: f64) -> &Regressions {
         self.noise = self.noise.min(limit);
-        let (rows, stalls) = self.compare(Selection::Valid, Correction::Bonferroni);
+        let (rows, stalls) = self.compare(Selection::Included, Correction::Bonferroni);
         self.rows = rows;
         self.stalls = stalls;
         let mut regressions = self.check(&self.rows, &self.stalls, limit);
         self.check_outages(&mut regressions);
-        if let Some(reason) = self.why_no_valid_trials() {
+        if let Some(reason) = self.why_no_trials() {
             regressions.not_judged.insert(0, reason);
         }
         regressions.not_judged.extend(self.missing_configurations());
@@ -173,8 +173,8 @@ impl Comparison {
     fn failures(&self) -> Vec<String> {
         let is_checked_side =
             |side: &str| self.compared.has_one_source() || side == self.letters[1];
-        let failed = self.invalid.iter();
-        let failed = failed.filter(|invalid| invalid.has_failed && is_checked_side(invalid.side));
+        let failed = self.failed.iter();
+        let failed = failed.filter(|invalid| is_checked_side(invalid.side));
         let unreadable = self.problems.iter().filter(|(side, problem)| {
             let loses_run = problem.reason != Reason::HalfWrittenLine;
             is_checked_side(side) && problem.file.ends_with(RunRow::FILE) && loses_run
@@ -207,7 +207,7 @@ impl Comparison {
                 } else {
                     "they must share"
                 };
-                let trials_a = pluralize(trials_a, "valid trial");
+                let trials_a = pluralize(trials_a, "usable trial");
                 format!(
                     "{configuration}: {trials_a} in {a} and {trials_b} in {b}; {requirement} {MIN_TRIALS}"
                 )
@@ -231,6 +231,10 @@ impl Comparison {
                     format!("{configuration}: no `{}` operations in {b}", row.op)
                 }
             }
+            Some(Untestable::FaultsInOtherDuration) => format!(
+                "{configuration}: the trials have faults, and differ in length; measure {a} and {b} \
+                 with the same --duration"
+            ),
             Some(_) => {
                 regressions.cited_operations.push(row.operation_key());
                 let why = row.untestable_reason(self.letters).unwrap_or_default();

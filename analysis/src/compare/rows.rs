@@ -84,6 +84,8 @@ pub(super) enum Untestable {
     Zero(usize),
     /// Only this side lost its quorum, so a difference would measure the schedule of faults.
     LostQuorum(usize),
+    /// See [`Pair::has_faults_in_other_duration`].
+    FaultsInOtherDuration,
 }
 
 /// The rows that are corrected for multiple tests together. Each group answers its own question.
@@ -167,8 +169,14 @@ fn pair_rows(index: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec
             pair.may_be_interleaved,
         );
         let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
-        let difference = difference(sides.each_ref(), &shared, noise);
-        let mut untestable = untestable(&sides);
+        let (difference, mut untestable) = if pair.has_faults_in_other_duration {
+            (None, Some(Untestable::FaultsInOtherDuration))
+        } else {
+            (
+                difference(sides.each_ref(), &shared, noise),
+                untestable(&sides),
+            )
+        };
         let mut absolute_change = None;
         if untestable.is_none() && difference.is_none() && shared.count() > 0 {
             if statistic.is_fault_time() {
@@ -399,6 +407,7 @@ impl MetricRow {
         }
         Some(match self.untestable? {
             Untestable::LostQuorum(side) => format!("lost quorum in {}", letters[side]),
+            Untestable::FaultsInOtherDuration => "faults, and another duration".to_owned(),
             Untestable::Missing(side) => format!("not in {}", letters[side]),
             Untestable::NoGeometricMean => "0 or >timeout in single trials".to_owned(),
             Untestable::Zero(side) if self.sides[side].is_mean_of_percentiles() => {
@@ -551,6 +560,7 @@ mod tests {
             doubts: Default::default(),
             facts: Default::default(),
             has_same_faults: true,
+            has_faults_in_other_duration: false,
             workload: "chat".to_owned(),
             system: "telegraft ×3".to_owned(),
             names: None,
@@ -559,7 +569,7 @@ mod tests {
             may_be_interleaved: false,
             directories_differ: true,
         };
-        rows(&[pair], Selection::Valid, 0.0).remove(0).verdict()
+        rows(&[pair], Selection::Included, 0.0).remove(0).verdict()
     }
 
     /// Values in neighbouring buckets may be almost equal.

@@ -26,7 +26,7 @@ fn real_configurations() -> Vec<Configuration> {
     for configuration in &mut configurations {
         configuration
             .trials
-            .retain(|trial| !trial.is_invalid && trial.readings.len() == 9);
+            .retain(|trial| !trial.is_excluded && trial.readings.len() == 9);
         // Ratios use the trials' own percentiles. Adding up their histograms would only take time.
         let readings = configuration
             .trials

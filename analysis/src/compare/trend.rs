@@ -1,4 +1,4 @@
-//! Compares three or more sides in order of time.
+//! Compares three or more sides, in the order in which they are given.
 //!
 //! The first and the last side are compared like any two sides. In addition, each row lists the
 //! value of every side, and the steps at which the values changed.
@@ -40,17 +40,14 @@ const LETTERS: [&str; MOST_SIDES] = [
 /// One side of a trend, with the data that the trend needs.
 struct MeasuredSide {
     side: Side,
-    /// See [`TrendSide::argument`].
-    argument: usize,
-    paths: Vec<PathBuf>,
     name: String,
     short_name: Option<String>,
     configurations: Vec<Configuration>,
     started: Option<SystemTime>,
 }
 
-/// Compares the last side with the first, in order of the time at which they were measured, and
-/// finds the steps between them. Each side is a list of paths as in [`super::sides`].
+/// Compares the last side with the first, and finds the steps between them. Each side is a
+/// list of paths as in [`super::sides`].
 ///
 /// # Errors
 /// If a directory does not exist, or a file has an unknown format.
@@ -67,13 +64,7 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
     let mut measured = Vec::new();
     for (index, paths) in paths.into_iter().enumerate() {
         let short_name = short_names.as_ref().map(|names| names[index].clone());
-        measured.push(MeasuredSide::read(index, paths, short_name)?);
-    }
-    let times_known = measured
-        .iter()
-        .all(|measured_side| measured_side.started.is_some());
-    if times_known {
-        measured.sort_by_key(|measured_side| measured_side.started);
+        measured.push(MeasuredSide::read(paths, short_name)?);
     }
 
     let last = measured.len() - 1;
@@ -83,12 +74,9 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
     comparison.has_other_tool = measured
         .iter()
         .any(|measured_side| measured_side.side.is_other_tool());
-    let time_warning = if times_known {
-        differs::NOT_INTERLEAVED
-    } else {
-        differs::NO_TIMESTAMPS
-    };
-    comparison.warnings.push(time_warning.to_owned());
+    comparison
+        .warnings
+        .push(differs::NOT_INTERLEAVED.to_owned());
     fill_rows_and_trend(&mut comparison, &measured);
     add_warnings(&mut comparison, &measured);
     let sides = measured.into_iter().map(|measured_side| measured_side.side);
@@ -97,11 +85,7 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
 }
 
 impl MeasuredSide {
-    fn read(
-        argument: usize,
-        paths: &[PathBuf],
-        short_name: Option<String>,
-    ) -> Result<MeasuredSide, AnalysisError> {
+    fn read(paths: &[PathBuf], short_name: Option<String>) -> Result<MeasuredSide, AnalysisError> {
         let mut side = Side::read(paths)?;
         let configurations = side.configurations();
         let mut started = None;
@@ -110,8 +94,6 @@ impl MeasuredSide {
             drop_measurements(data);
         }
         Ok(MeasuredSide {
-            argument,
-            paths: paths.to_vec(),
             name: side.name(),
             short_name,
             configurations,
@@ -198,6 +180,7 @@ fn fill_rows_and_trend(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     // The times after faults are corrected for multiple tests as their own group.
     let (fault_times, others) = trend_rows
         .iter_mut()
+        .filter(|row| row.has_ratios)
         .partition(|row| row.statistic.is_fault_time());
     find_steps(comparison, fault_times);
     find_steps(comparison, others);
@@ -208,8 +191,6 @@ fn fill_rows_and_trend(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     comparison.name_sides([short_name(0), short_name(last)]);
     let side = |(index, measured_side): (usize, &MeasuredSide)| TrendSide {
         letter: LETTERS[index],
-        argument: measured_side.argument,
-        paths: measured_side.paths.clone(),
         name: measured_side.name.clone(),
         short_name: short_name(index),
         started: measured_side.started,
@@ -312,6 +293,9 @@ fn add_warnings(comparison: &mut Comparison, measured: &[MeasuredSide]) {
             comparison.warnings.extend(both.neighbour_warnings());
         }
     }
+    let ends = [&measured[0].side, &measured[measured.len() - 1].side];
+    let shared_runs = differs::shared_runs(ends, comparison.letters);
+    comparison.gaps.extend(shared_runs);
     if let (Some(first), Some(last)) = (data(0), data(measured.len() - 1)) {
         let both = BothSides {
             data: [first, last],
@@ -369,10 +353,13 @@ impl<'a> ConfigurationHistory<'a> {
         let latest = self.by_side[last]?;
         // Take the trials from the whole history: if any side lacks histograms, the first and last
         // must not use theirs.
-        let valid = self.trials();
+        let included = self.trials();
         let side = |index: usize, configuration: &Configuration| -> Vec<Trial> {
-            let invalid = configuration.trials.iter().filter(|trial| trial.is_invalid);
-            valid[index].iter().chain(invalid).cloned().collect()
+            let excluded = configuration
+                .trials
+                .iter()
+                .filter(|trial| trial.is_excluded);
+            included[index].iter().chain(excluded).cloned().collect()
         };
         Some(Pair {
             sides: [side(0, first), side(last, latest)],
@@ -380,15 +367,15 @@ impl<'a> ConfigurationHistory<'a> {
         })
     }
 
-    /// Returns the valid trials of each side.
+    /// Returns the included trials of each side.
     fn trials(&self) -> Vec<Vec<Trial>> {
-        let valid_trials = |member: &Option<&Configuration>| {
+        let included_trials = |member: &Option<&Configuration>| {
             let trials = member
                 .iter()
                 .flat_map(|configuration| &configuration.trials);
-            trials.filter(|trial| !trial.is_invalid).cloned().collect()
+            trials.filter(|trial| !trial.is_excluded).cloned().collect()
         };
-        let mut trials: Vec<Vec<Trial>> = self.by_side.iter().map(valid_trials).collect();
+        let mut trials: Vec<Vec<Trial>> = self.by_side.iter().map(included_trials).collect();
         trial::unify_percentiles(&mut trials);
         trials
     }
@@ -399,6 +386,9 @@ impl<'a> ConfigurationHistory<'a> {
         let (_, configuration) = self.members().next().expect("a history has a member");
         let trials = self.trials();
         let keys = rows::keys(trials.iter().flatten());
+        let has_ratios = !self
+            .members()
+            .any(|(_, member)| member.has_faults_in_other_duration(configuration));
         let row = |(op, statistic): &(&str, Statistic)| {
             let is_same_row = |row: &MetricRow| {
                 pair == Some(row.pair) && row.op == *op && row.statistic == *statistic
@@ -413,6 +403,7 @@ impl<'a> ConfigurationHistory<'a> {
                 statistic: *statistic,
                 is_total: rows::is_total(op, &keys),
                 values: values.collect(),
+                has_ratios,
                 change: comparison.rows.iter().position(is_same_row),
                 steps: Vec::new(),
             }

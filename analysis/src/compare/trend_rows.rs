@@ -1,6 +1,5 @@
 //! The values of all sides of a trend, and the steps between them.
 
-use std::path::PathBuf;
 use std::time::SystemTime;
 
 use super::rows::{MetricRow, SideSample};
@@ -10,17 +9,24 @@ use crate::groups::pairing::Difference;
 /// Each statistic, followed across the compared sets of results.
 #[derive(Debug)]
 pub(super) struct Trend {
-    /// The sides in order of time.
+    /// The sides in the order in which they were given.
     pub(super) sides: Vec<TrendSide>,
     pub(super) rows: Vec<TrendRow>,
+}
+
+impl Trend {
+    /// Returns the first two neighbours that were measured in the opposite order.
+    pub(super) fn measured_out_of_order(&self) -> Option<[&TrendSide; 2]> {
+        let dated = self.sides.iter().filter(|side| side.started.is_some());
+        let mut neighbours = dated.clone().zip(dated.skip(1));
+        let (one, next) = neighbours.find(|(one, next)| one.started > next.started)?;
+        Some([one, next])
+    }
 }
 
 #[derive(Debug)]
 pub(super) struct TrendSide {
     pub(super) letter: &'static str,
-    /// The side's index in the order in which the sides were given.
-    pub(super) argument: usize,
-    pub(super) paths: Vec<PathBuf>,
     /// The names of all directories or files.
     pub(super) name: String,
     /// The name in sentences.
@@ -42,10 +48,12 @@ pub(super) struct TrendRow {
     pub(super) is_total: bool,
     /// The trials of each side.
     pub(super) values: Vec<SideSample>,
+    /// Whether the values of all sides may be divided by each other.
+    pub(super) has_ratios: bool,
     /// The index in the comparison's rows of the change from the first to the last side; `None` if
     /// one of them lacks the configuration.
     pub(super) change: Option<usize>,
-    /// The significant changes between one side and the next, in order of time.
+    /// The significant changes between one side and the next.
     pub(super) steps: Vec<Step>,
 }
 

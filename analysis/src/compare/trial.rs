@@ -42,7 +42,7 @@ pub(super) struct Reading {
 /// What restricts the comparison of a time after a fault.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct Limits {
-    /// Whether the run ended before the time did.
+    /// Whether the run measured only a part of the time.
     pub(super) is_lower_bound: bool,
     /// Whether the faults left no quorum, so that their schedule decides the time.
     pub(super) lost_quorum: bool,
@@ -72,8 +72,8 @@ pub(super) struct Trial {
     pub(super) directory: usize,
     /// The trial's number within its configuration.
     pub(super) number: u32,
-    /// Whether the trial's run is invalid.
-    pub(super) is_invalid: bool,
+    /// Whether the results leave out the trial's run; see [`Run::is_included`].
+    pub(super) is_excluded: bool,
     /// Whether the trial ran on an existing cluster, as with `telegraft load`.
     pub(super) is_external: bool,
     /// The trial's longest waits, from which stalls are detected; `None` if they are unknown or
@@ -234,7 +234,7 @@ pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
         readings,
         directory: round.source,
         number: round.trial,
-        is_invalid: !run.valid(),
+        is_excluded: !run.is_included(),
         is_external: run.is_external(),
         waits: Waits::from_run(run, data),
     }

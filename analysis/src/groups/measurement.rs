@@ -42,7 +42,7 @@ impl<'a> Group<'a> {
 
     pub(crate) fn measure(&self, op: &Op, metric: Metric) -> Measurement {
         let is_lower_bound = self.included_runs.iter().any(|run| match metric {
-            Metric::Outage => run.outage().is_some_and(|outage| outage.is_unended),
+            Metric::Outage => run.outage().is_some_and(|outage| outage.is_lower_bound),
             Metric::CatchUp => run.catch_up().is_some_and(|catch_up| catch_up.is_unended),
             Metric::JoinTime => run.join_time().is_some_and(|took| took.is_unended),
             _ => false,

@@ -58,8 +58,10 @@ pub(crate) struct FaultPlan {
 pub(crate) struct Outage {
     /// It is 0 if the fault caused no outage.
     pub(crate) ms: f64,
-    /// Whether writes did not resume in the run. The time is then only a lower bound.
+    /// Whether writes did not resume in the run.
     pub(crate) is_unended: bool,
+    /// Whether the cluster was unavailable for longer: the outage is unended, or a [`LateOutage`].
+    pub(crate) is_lower_bound: bool,
 }
 
 /// An outage that began only with a write long after its fault.
@@ -105,6 +107,20 @@ impl RunFault {
             first_write_ms: row.first_write_ms.map(|ms| ms as f64),
         })
     }
+
+    fn late_outage(&self) -> Option<LateOutage> {
+        // A handover has no time until a new leader.
+        let new_leader_ms = self.new_leader_ms.filter(|_| self.lost_leader)?;
+        let outage_ms = self.gap_ms?;
+        // The first write waited for no longer than the longest gap, so it began at least so late.
+        let delay_ms = self.first_write_ms? - outage_ms;
+        let is_late = outage_ms > 0.0 && delay_ms > MAX_LATE_SHARE * outage_ms;
+        // If the clients' timeout decides the outage, an earlier write would not lengthen it.
+        (is_late && !outlasts_election(outage_ms, new_leader_ms)).then_some(LateOutage {
+            delay_ms,
+            new_leader_ms,
+        })
+    }
 }
 
 impl Run {
@@ -134,22 +150,7 @@ impl Run {
     /// Returns the outage that rare writes made too short. Of several, it returns the one with
     /// the longest delay.
     pub(crate) fn late_outage(&self) -> Option<LateOutage> {
-        let outages = self.faults.iter().filter_map(|fault| {
-            // A handover has no time until a new leader.
-            let new_leader_ms = fault.new_leader_ms?;
-            let outage_ms = self.outage_of(fault)?.ms;
-            let delay_ms = fault.gap_start_ms?.saturating_sub(fault.start_ms) as f64;
-            // A write that succeeds within its first millisecond counts as a gap of 1 ms.
-            let is_first_gap = fault.first_write_ms? + 1.0 >= delay_ms + outage_ms;
-            let is_late = outage_ms > 0.0 && delay_ms > MAX_LATE_SHARE * outage_ms;
-            // If the clients' timeout decides the outage, an earlier write would not lengthen it.
-            (is_late && is_first_gap && !outlasts_election(outage_ms, new_leader_ms)).then_some(
-                LateOutage {
-                    delay_ms,
-                    new_leader_ms,
-                },
-            )
-        });
+        let outages = self.faults.iter().filter_map(RunFault::late_outage);
         outages.max_by(|a, b| a.delay_ms.total_cmp(&b.delay_ms))
     }
 
@@ -161,6 +162,7 @@ impl Run {
         mut faults: impl Iterator<Item = &'f RunFault> + Clone,
     ) -> Option<Outage> {
         let is_unended = faults.clone().any(|fault| fault.is_unended);
+        let is_late = faults.clone().any(|fault| fault.late_outage().is_some());
         // A stall before the fault must not hide the loss of a leader.
         let is_outage = if is_unended || faults.any(|fault| fault.lost_leader) {
             true
@@ -176,6 +178,7 @@ impl Run {
         Some(Outage {
             ms: if is_outage { gap_ms } else { 0.0 },
             is_unended,
+            is_lower_bound: is_unended || is_late,
         })
     }
 

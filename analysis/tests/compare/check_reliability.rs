@@ -128,7 +128,7 @@ fn a_row_without_an_interval_has_not_reached_its_precision() {
 }
 
 #[test]
-fn late_trials_are_left_out_with_a_warning() {
+fn trials_with_a_short_schedule_lag_are_included_as_in_a_report() {
     let late = Fixture {
         edit_row: |row| {
             if row.trial == 1 {
@@ -138,10 +138,12 @@ fn late_trials_are_left_out_with_a_warning() {
         },
         ..steady()
     };
-    let text = terminal_text(&compared(&[steady()], &[late]));
-    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    let warning = "1 run of B. The remaining trials may be the slower ones";
-    assert!(text.contains(warning), "{text}");
+    let comparison = compared(&[steady()], &[late]);
+    let json: serde_json::Value = serde_json::from_str(&comparison.json()).unwrap();
+    assert_eq!(json["rows"][0]["b"]["trials"], 5, "{json}");
+    assert_eq!(json["invalid"], serde_json::json!([]));
+    let text = terminal_text(&comparison);
+    assert!(text.contains("⚠ runs with schedule lag included"), "{text}");
 }
 
 #[test]
@@ -695,7 +697,12 @@ fn sides_with_different_systems_suggest_by_system() {
 #[test]
 fn the_terminal_lists_the_rows_that_a_passed_check_quotes() {
     let results = [PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/data/well")];
-    let mut comparison = compare::sides(&results, &results, NOISE).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let repeated = [dir.path().join("repeated")];
+    telegraft_test_support::copy_results(&results[0], &repeated[0]);
+    let runs = repeated[0].join("runs.csv");
+    telegraft_test_support::set_cells(&runs, "seed", "99", |line, _| line > 1);
+    let mut comparison = compare::sides(&results, &repeated, NOISE).unwrap();
     let send_rows = |comparison: &Comparison| comparison.terminal().matches("\n  send ").count();
     let before = send_rows(&comparison);
     let judgement = comparison.find_regressions(0.05).judgement();

@@ -113,3 +113,39 @@ fn nothing_but_the_length_may_differ() {
     let new = directory(&dir, "new", &AFTER, &[other_mailbox, other_file]);
     assert!(compare::sides(&old, &new, NOISE).unwrap().is_empty());
 }
+
+#[test]
+fn faults_in_trials_of_different_duration_get_no_ratio() {
+    let dir = tempfile::tempdir().unwrap();
+    let long = Fixture {
+        edit_row: |row| row.failover_ms = Some(400.0),
+        ..SENDS
+    };
+    let short = Fixture {
+        edit_row: |row| {
+            (SHORT.edit_row)(row);
+            row.failover_ms = Some(400.0);
+        },
+        ..SHORT_AND_SLOW
+    };
+    let later = Origin {
+        nonce: "90de",
+        first_trial_s: 200_000,
+        ..AFTER
+    };
+    let old = directory(&dir, "old", &BEFORE, std::slice::from_ref(&long));
+    let again = directory(&dir, "again", &AFTER, &[long]);
+    let new = directory(&dir, "new", &later, &[short]);
+    for comparison in [
+        compare::sides(&old, &new, NOISE),
+        compare::sides(&new, &old, NOISE),
+        compare::trend(&[old.clone(), again, new.clone()], NOISE),
+    ] {
+        let mut comparison = comparison.unwrap();
+        let text = terminal_text(&comparison);
+        assert!(!text.contains('%'), "{text}");
+        let check = comparison.find_regressions(0.05);
+        assert_eq!(check.judgement(), Judgement::Incomplete);
+        assert!(check.not_judged[0].contains("--duration"), "{check:?}");
+    }
+}

@@ -100,7 +100,7 @@ fn every_configuration_of_the_baseline_must_be_judged() {
         (vec![steady()], "chat: telegraft ×3: not in B"),
         (
             vec![steady(), too_few_trials],
-            "chat: telegraft ×3: 5 valid trials in A and 2 in B; each needs 3",
+            "chat: telegraft ×3: 5 usable trials in A and 2 in B; each needs 3",
         ),
         (
             vec![steady(), timed_out_trial],

@@ -47,26 +47,22 @@ fn four_days(dir: &TempDir) -> Vec<Vec<PathBuf>> {
         ..SENDS
     };
     vec![
+        day(dir, 0, "monday", &[sends(5_000.0), chat(9_000.0)]),
+        day(dir, 1, "tuesday", &[sends(5_010.0), chat(12_000.0)]),
         day(
             dir,
-            3,
-            "thursday",
-            &[sends(4_420.0), chat(9_000.0), new.clone()],
+            2,
+            "wednesday",
+            &[sends(4_400.0), chat(9_000.0), new.clone()],
         ),
-        day(dir, 1, "tuesday", &[sends(5_010.0), chat(12_000.0)]),
-        day(dir, 0, "monday", &[sends(5_000.0), chat(9_000.0)]),
-        day(dir, 2, "wednesday", &[sends(4_400.0), chat(9_000.0), new]),
+        day(dir, 3, "thursday", &[sends(4_420.0), chat(9_000.0), new]),
     ]
 }
 
 #[test]
-fn shows_the_trend_in_order_of_time() {
+fn shows_the_trend_with_its_change_points() {
     let dir = tempfile::tempdir().unwrap();
-    let mut days = four_days(&dir);
-    // Only the days in between stay out of order.
-    days.swap(0, 2);
-    days.swap(2, 3);
-    days.swap(1, 2);
+    let days = four_days(&dir);
     let comparison = compare::trend(&days, NOISE).unwrap();
     let sentence = "thursday has 12 % lower throughput than monday in write-heavy, since wednesday; no \
                     significant difference in chat (p50 −1 to +1 %).";
@@ -100,7 +96,7 @@ fn the_ends_of_a_trend_are_compared_like_two_sides() {
         json["rows"].take()
     };
     let trend = compare::trend(&days, NOISE).unwrap();
-    let ends = compare::sides(&days[2], &days[0], NOISE).unwrap();
+    let ends = compare::sides(&days[0], &days[3], NOISE).unwrap();
     assert_eq!(rows(&trend), rows(&ends));
 }
 
@@ -130,7 +126,7 @@ fn a_trend_is_checked_for_regressions_from_its_first_to_its_last_directory() {
     // The last directory lacks `write-heavy`, which the first one has.
     let friday = day(&dir, 3, "friday", &[chat(9_000.0)]);
     let mut comparison =
-        compare::trend(&[days[2].clone(), days[1].clone(), friday], NOISE).unwrap();
+        compare::trend(&[days[0].clone(), days[1].clone(), friday], NOISE).unwrap();
     let regressions = comparison.find_regressions(0.05);
     assert_eq!(regressions.judgement(), Judgement::Incomplete);
     assert_eq!(
@@ -190,29 +186,44 @@ fn many_directories_fit_the_terminal() {
 }
 
 #[test]
-fn a_trend_that_changes_its_ends_gives_the_command_for_the_given_order() {
+fn a_trend_keeps_the_order_of_its_arguments() {
     let dir = tempfile::tempdir().unwrap();
-    let v1 = day(&dir, 3, "v1", &[sends(5_000.0)]);
-    let v2 = day(&dir, 1, "v2", &[sends(4_000.0)]);
-    let v3 = day(&dir, 0, "my v3", &[sends(2_500.0)]);
-    let between = day(&dir, 2, "between", &[sends(4_000.0)]);
-    let command = format!(
-        "telegraft compare {} '{}' --noise 1% --fail-on-regression 5%",
-        v1[0].display(),
-        v3[0].display()
-    );
-    let mut comparison = compare::trend(&[v1.clone(), v2.clone(), v3.clone()], 0.01).unwrap();
+    let mut versions = [
+        day(&dir, 2, "v1", &[sends(5_000.0)]),
+        day(&dir, 0, "v2", &[sends(4_000.0)]),
+        day(&dir, 1, "v3", &[sends(2_500.0)]),
+    ];
+    let mut slower = compare::trend(&versions, NOISE).unwrap();
     assert_eq!(
-        comparison.find_regressions(0.05).judgement(),
-        Judgement::Passed
+        slower.find_regressions(0.05).judgement(),
+        Judgement::Regressed
     );
-    let terminal = comparison.terminal();
-    let (beginning, _) = terminal.split_once("\n\n").unwrap();
-    assert!(beginning.contains("sorted by the time"), "{terminal}");
-    assert!(beginning.ends_with(&format!("\n  {command}")), "{terminal}");
-    assert!(comparison.markdown().contains(&command));
-    assert!(comparison.json().contains(&command));
+    let sentence = slower.sentence();
+    assert!(sentence.contains("v1 was measured after v2"), "{sentence}");
 
-    let same_ends = compare::trend(&[v3, between, v2, v1], NOISE).unwrap();
-    assert!(!same_ends.terminal().contains("sorted by"));
+    versions.reverse();
+    let mut faster = compare::trend(&versions, NOISE).unwrap();
+    assert_eq!(faster.find_regressions(0.05).judgement(), Judgement::Passed);
+}
+
+#[test]
+fn a_check_of_the_same_runs_on_both_sides_is_incomplete() {
+    let dir = tempfile::tempdir().unwrap();
+    let a = day(&dir, 0, "a", &[sends(5_000.0)]);
+    let b = day(&dir, 1, "b", &[sends(5_000.0)]);
+    let both = [a.clone(), b.clone()].concat();
+    for (comparison, expected) in [
+        (compare::sides(&a, &b, NOISE), Judgement::Passed),
+        (compare::sides(&a, &a, NOISE), Judgement::Incomplete),
+        (compare::sides(&a, &both, NOISE), Judgement::Incomplete),
+        (
+            compare::trend(&[a.clone(), b.clone(), a.clone()], NOISE),
+            Judgement::Incomplete,
+        ),
+    ] {
+        assert_eq!(
+            comparison.unwrap().find_regressions(0.05).judgement(),
+            expected
+        );
+    }
 }

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use serde_json::Value;
 use telegraft_analysis::compare::{self, Comparison, Judgement, Setting};
@@ -37,7 +38,11 @@ fn results_with<const N: usize>(
     change: fn(&mut RunRow),
 ) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
+    // No two directories may have the same runs.
+    static DIRECTORIES: AtomicU64 = AtomicU64::new(0);
+    let seed = DIRECTORIES.fetch_add(1, Ordering::Relaxed);
     let with_gap = move |row: &mut RunRow| {
+        row.seed = seed;
         row.duration_s = 10.0;
         row.failover_ms = Some(gaps_ms[row.trial as usize - 1].into());
         change(row);

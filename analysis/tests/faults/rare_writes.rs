@@ -60,20 +60,23 @@ fn every_output_says_that_a_late_outage_is_too_short() {
     let plot = texts(&query(dir.path()), &layout).join(" ");
     assert!(plot.contains("rare writes understate"), "{plot}");
     assert!(!table_text(&dir, "throughput").contains("too rare"));
-    assert_eq!(
-        json(dir.path())["tables"]["faults"]["rows"][0]["outage_ms"],
-        620.0
-    );
+    let tables = &json(dir.path())["tables"];
+    assert_eq!(tables["faults"]["rows"][0]["outage_ms"], ">620");
+    assert_eq!(tables["failover"]["rows"][0]["failover_ms"], ">900");
+    let table = table_text(&dir, "failover");
+    assert!(table.contains("≥900"), "{table}");
 }
 
 #[test]
-fn only_the_first_gap_after_an_election_can_begin_too_late() {
+fn an_outage_is_late_if_no_write_waited_for_most_of_the_election() {
     for (action, role, measured, is_late) in [
         ("kill", "leader", "1101,1000,true,1090,1101", true),
         // It began within a tenth of its length.
         ("kill", "leader", "1100,1000,true,1090,1100", false),
         // The first write came after the election, and took under 1 ms.
         ("kill", "leader", "1900,1,true,700,900", true),
+        // A later write took longer than that one.
+        ("kill", "leader", "2900,5,true,700,900", true),
         // A write that was in flight succeeded first.
         ("kill", "leader", "1150,800,true,900,150", false),
         // No write was scheduled.

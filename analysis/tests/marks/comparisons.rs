@@ -87,8 +87,7 @@ fn a_reason_that_the_comparison_has_already_is_not_repeated() {
         (Flaw::CpuSteal, "steal", 1),
         // The comparison counts the stalled trials.
         (Flaw::Stall, "stall", 0),
-        // The comparison excludes the late run, so its values do not include it.
-        (Flaw::ScheduleLag, "included", 0),
+        (Flaw::ScheduleLag, "included", 1),
     ] {
         let dir = result("mine", flaw, 7_000);
         let comparison = compare::by(&side(&dir), Setting::Replicas, NOISE).unwrap();

@@ -300,15 +300,8 @@ const RARE_WRITES: Case = Case {
         Scenario::Fault("kill", "1420,620,true,1030,1040"),
     ],
     edit: |_| {},
-    outputs: &[
-        SavedTable,
-        SavedPlot,
-        ReportTable,
-        Summary,
-        WriteUp,
-        Compare,
-        Paper,
-    ],
+    // A lower bound has no ratio, so the summary of two configurations quotes no outage.
+    outputs: &[SavedTable, SavedPlot, ReportTable, WriteUp, Compare, Paper],
 };
 
 const CLIENT_TIMEOUT: Case = Case {

@@ -37,10 +37,6 @@ impl Comparison {
         let mut rows: Vec<&MetricRow> = self.rows.iter().collect();
         // Scripts may select the rows of throughput and latency by their position.
         rows.sort_by_key(|row| row.statistic.is_fault_time());
-        let mut warnings = self.all_warnings();
-        if let Some(order) = self.order_warning() {
-            warnings.push(format!("{} {}", order.text, order.command));
-        }
         json!({
             "schema_version": SCHEMA_VERSION,
             "compared": compared,
@@ -62,7 +58,7 @@ impl Comparison {
             }),
             "not_judged": regressions.map(|check| &check.not_judged),
             "trend": self.trend.as_ref().map(trend),
-            "warnings": warnings,
+            "warnings": self.all_warnings(),
             "notes": self.value_notes().iter().map(|note| note.sentence()).collect::<Vec<String>>(),
             "differs": self.other_differences,
             "unpaired": self.unpaired,

@@ -22,7 +22,8 @@ const NO_HISTOGRAM_NOTE: &str =
 const DELIVERY_NOTE: &str = "seen: delivery latency, from a send until a member has the message; arrived: the delivery ratio.";
 const FAULT_NOTE: &str =
     "fault: the mean over trials of the longest write outage, catch-up time or join time.";
-const LOWER_BOUND_NOTE: &str = "> marks a lower bound: a trial ended first.";
+const LOWER_BOUND_NOTE: &str =
+    "> marks a lower bound: a trial ended first, or its writes were too rare.";
 const OTHER_FAULTS_NOTE: &str =
     "Write outages, catch-up and join times are not compared between different faults.";
 

@@ -4,7 +4,6 @@
 //! |---|---|
 //! | `sentence.rs`, `check.rs` | the result in one sentence, without and with a regression check |
 //! | `change.rs` | changes in words |
-//! | `order.rs` | the warning that a trend has reordered its sides |
 //! | `lines.rs` | the lines of the table, and what explains them |
 //! | `terminal.rs` | text with 80 columns |
 //! | `page.rs`, `plot.rs` | a Markdown page with its plot |
@@ -14,7 +13,6 @@ mod change;
 mod check;
 mod json;
 mod lines;
-mod order;
 mod page;
 mod plot;
 mod sentence;

@@ -21,10 +21,18 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'
 /// Smaller p-values are shown as less than this.
 const MIN_SHOWN_P: f64 = 0.0001;
 
+const TREND_TITLE: &str = "Trend over several measurements";
+
 impl Comparison {
     /// Returns the comparison as a Markdown page, without the plot of a trend.
     pub fn markdown(&self) -> String {
         self.page(None)
+    }
+
+    /// Whether a text is the page of a comparison.
+    pub fn is_page(text: &str) -> bool {
+        let title = text.strip_prefix("# ").unwrap_or_default();
+        title.starts_with("Comparison ") || title.starts_with(TREND_TITLE)
     }
 
     /// Writes the comparison as a Markdown page. The plot of a trend is written next to it, with
@@ -60,10 +68,6 @@ impl Comparison {
         let texts = |lines: Vec<String>| lines.into_iter().map(Text::plain).collect();
         let mut lead = Section::new("", "");
         lead.paragraph(Text::plain(self.sentence()));
-        if let Some(order) = self.order_warning() {
-            let warning = Text::warning(order.text + " ").then(Text::code(order.command));
-            lead.warnings(vec![warning]);
-        }
         lead.list(texts(self.uncertain_rows()));
         lead.figures(figure);
         lead.list(texts(self.legend()));
@@ -73,7 +77,7 @@ impl Comparison {
         lead.blocks.extend(table.map(Block::Table));
         let title = match self.compared {
             Compared::Sides => "Comparison with the baseline".to_owned(),
-            Compared::Trend => "Trend over several measurements".to_owned(),
+            Compared::Trend => TREND_TITLE.to_owned(),
             Compared::Setting(setting) => format!("Comparison by {}", setting.name()),
             Compared::Halves => "Comparison of odd with even trials (A/A)".to_owned(),
         };
@@ -110,7 +114,7 @@ impl Comparison {
         columns.extend(["verdict", "change points", "Δ from"].map(text_column));
         let [a, b] = self.letters;
         let caption = format!(
-            "Values pool all valid trials. Δ is the change from {a} to {b}, in the trials that both \
+            "Values pool the included trials. Δ is the change from {a} to {b}, in the trials that both \
              share. It is significant if its confidence interval (CI) excludes 0 (p below {ALPHA}) and \
              does not lie wholly within {} %. A CI needs {MIN_TRIALS} trials on each side. Throughput \
              is compared only for closed loops.",

@@ -28,7 +28,7 @@ impl Comparison {
             letter: side.letter.to_owned(),
         };
         Some(trend::draw(&trend::TrendPlot {
-            heading: heading("trend", "Change since the first measurement"),
+            heading: heading("trend", "Change from the baseline"),
             measurements: trend.sides.iter().map(measurement).collect(),
             series,
         }))
@@ -39,7 +39,7 @@ fn configuration_series(trend: &Trend, rows: &[TrendRow]) -> Series {
     let total_changes = |statistic| {
         let row = rows
             .iter()
-            .find(|row| row.is_total && row.statistic == statistic);
+            .find(|row| row.is_total && row.has_ratios && row.statistic == statistic);
         match row {
             Some(row) => changes(&row.values),
             None => vec![None; trend.sides.len()],

@@ -10,7 +10,7 @@ use crate::compare::fault_times::AbsoluteChange;
 use crate::compare::pairs::{PairKind, SideWording};
 use crate::compare::rows::MetricRow;
 use crate::compare::stalls::Stalls;
-use crate::compare::trend_rows::{TrendRow, step_towards};
+use crate::compare::trend_rows::{Trend, TrendRow, step_towards};
 use crate::compare::trial::{Statistic, is_beside_load};
 use crate::lists::{listed, text_if};
 use crate::number::{change_in_words, percent_off, than_or_as};
@@ -56,12 +56,23 @@ impl Comparison {
     /// configurations differ. After [`Comparison::find_regressions`], it states the judgement
     /// instead.
     pub fn sentence(&self) -> String {
+        let result = self.result_sentence();
+        match self.trend.as_ref().and_then(Trend::measured_out_of_order) {
+            Some([earlier, later]) => format!(
+                "In the order given ({} was measured after {}): {result}",
+                earlier.short_name, later.short_name
+            ),
+            None => result,
+        }
+    }
+
+    fn result_sentence(&self) -> String {
         if let Some(found) = &self.regressions
             && !self.is_empty()
         {
             return self.regression_sentence(found);
         }
-        if let Some(reason) = self.why_no_valid_trials() {
+        if let Some(reason) = self.why_no_trials() {
             return format!("There is nothing to compare: {reason}.");
         }
         if self.is_empty() {
@@ -203,6 +214,15 @@ impl Comparison {
 
     /// Says that nothing could be tested, and what to do.
     fn too_few_trials_text(&self) -> String {
+        if self
+            .pairs
+            .iter()
+            .all(|pair| pair.has_faults_in_other_duration)
+        {
+            return "Nothing could be tested, because a fault weighs more in a shorter trial: measure \
+                    both sides with the same --duration."
+                .to_owned();
+        }
         let has_too_few = |side: usize| {
             let counts = self.rows.iter().map(|row| row.sides[side].count());
             counts.max().is_some_and(|most| most < MIN_TRIALS)
@@ -227,8 +247,8 @@ impl Comparison {
     /// Says how to get enough trials.
     fn more_trials_advice(&self) -> String {
         let sides = self.pairs.iter().flat_map(|pair| &pair.sides);
-        let mut short_sides =
-            sides.filter(|side| side.iter().filter(|trial| !trial.is_invalid).count() < MIN_TRIALS);
+        let mut short_sides = sides
+            .filter(|side| side.iter().filter(|trial| !trial.is_excluded).count() < MIN_TRIALS);
         if self.has_other_tool {
             format!("give the output of {MIN_TRIALS} or more runs for each side")
         } else if short_sides.any(|side| side.iter().any(|trial| trial.is_external)) {

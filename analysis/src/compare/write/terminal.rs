@@ -30,11 +30,6 @@ impl Comparison {
     /// and those of single operations that differ while their total does not.
     pub fn terminal(&self) -> String {
         let mut text = wrap(&self.sentence(), "");
-        if let Some(order) = self.order_warning() {
-            text.extend(wrap(&format!("{MARK} {}", order.text), "  "));
-            // A wrapped command could not be copied.
-            text.push(format!("  {}", order.command));
-        }
         for row in self.uncertain_rows() {
             text.extend(wrap(&format!("- {row}"), "  "));
         }

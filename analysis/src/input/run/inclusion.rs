@@ -1,8 +1,8 @@
 //! Which runs the results of a report include: the valid ones, and two kinds of invalid ones.
 //!
 //! The verdict `invalid:schedule-missed` compares the schedule lag with the run's own p99. So it
-//! hits the fast trials, and the valid ones alone would be the slow ones. SLOs, searches and
-//! `compare` use only the valid runs.
+//! hits the fast trials, and the valid ones alone would be the slow ones. SLOs and searches
+//! use only the valid runs.
 
 use telegraft_formats::results::cause::MAX_BUSY;
 use telegraft_formats::results::{RunRow, RunVerdict};

@@ -488,6 +488,7 @@ fn outage_conclusion(context: &Context<'_>) -> Option<Conclusion> {
         _ if failover::early_leader_ms(group).is_some() => {
             "stop for much longer than the election takes"
         }
+        Some(false) if failover::is_lower_bound(group) => "resume automatically",
         None => "resume automatically",
         Some(true) => "stop for much longer than an election timeout",
         Some(false) => "resume within about one election timeout",

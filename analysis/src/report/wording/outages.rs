@@ -6,6 +6,7 @@ use super::cells::rounded;
 use crate::groups::faults::any_lost_quorum;
 use crate::groups::group::Group;
 use crate::input::faults::outlasts_election;
+use crate::input::run::Run;
 use crate::number::mean;
 use crate::stats::{self, Estimate};
 
@@ -13,12 +14,17 @@ pub(crate) fn trial_outages_ms(group: &Group<'_>) -> Vec<f64> {
     group.per_trial(|run| Some(run.outage()?.ms))
 }
 
-/// The number of trials in which writes never succeeded again. With any, the group's times are
-/// lower bounds.
+/// The number of trials in which writes never succeeded again.
 pub(crate) fn unrecovered_trials(group: &Group<'_>) -> usize {
     group
         .per_trial(|run| run.outage().filter(|outage| outage.is_unended))
         .len()
+}
+
+/// Whether the group's outage is only a lower bound, because that of a trial is.
+pub(crate) fn is_lower_bound(group: &Group<'_>) -> bool {
+    let outages = group.per_trial(Run::outage);
+    outages.iter().any(|outage| outage.is_lower_bound)
 }
 
 /// Returns the mean of a column, if all valid trials have it.
@@ -45,7 +51,7 @@ pub(crate) fn early_leader_ms(group: &Group<'_>) -> Option<f64> {
 pub(crate) fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
     let trials = trial_outages_ms(group).into_iter().map(|ms| (ms, 1.0));
     let mean = stats::rate(&trials.collect::<Vec<_>>())?;
-    if unrecovered_trials(group) == 0 {
+    if !is_lower_bound(group) {
         return Some(mean);
     }
     Some(Estimate {

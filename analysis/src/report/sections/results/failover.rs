@@ -3,6 +3,7 @@
 use telegraft_formats::results::{EventKind, EventRow, Measurement, RunRow};
 use telegraft_formats::settings::Setting;
 
+use super::faults::BOUNDS_CAPTION;
 use super::systems::side_by_side;
 use crate::groups::faults::{any_lost_quorum, duration_s, has_unknown_outage, injected};
 use crate::groups::group::Group;
@@ -16,7 +17,9 @@ use crate::report::sections::finding::names;
 use crate::report::wording::cells::{self, estimate, rounded};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
 use crate::report::wording::notes;
-pub(crate) use crate::report::wording::outages::{early_leader_ms, outage_ms, unrecovered_trials};
+pub(crate) use crate::report::wording::outages::{
+    early_leader_ms, is_lower_bound, outage_ms, unrecovered_trials,
+};
 use crate::report::wording::outages::{mean_of, trial_outages_ms};
 use crate::report::wording::phrases::{self, ended_with_load, replicas};
 use crate::report::wording::varied::label_among;
@@ -46,7 +49,8 @@ const CATCH_UP_CAPTION: &str = " *Catch-up*: mean time from the end of a fault u
     A trial with several faults counts with its longest such time, and > marks a lower bound.";
 
 /// Follows the caption if writes never resumed in a trial.
-const BOUNDS_CAPTION: &str = " A time with > is a lower bound: in the *unrecovered* trials, the end of the run cut the outage short.";
+const UNRECOVERED_CAPTION: &str =
+    " In the *unrecovered* trials, the end of the run cut the outage short.";
 
 /// Follows the caption if the timeouts are known.
 const TIMEOUTS_CAPTION: &str = " *Retry timeout*: how long a client waits for a response before it retries. A hung or partitioned leader can \
@@ -86,7 +90,7 @@ pub(crate) fn is_outage(group: &Group<'_>) -> bool {
 
 /// Returns `more than ` if the group's outage times are only lower bounds.
 fn bound_prefix(group: &Group<'_>) -> &'static str {
-    if unrecovered_trials(group) > 0 {
+    if is_lower_bound(group) {
         "more than "
     } else {
         ""
@@ -172,7 +176,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let has_timeouts = groups
         .iter()
         .any(|group| election_timeout_ms(group.config()).is_some());
-    let has_bounds = groups.iter().any(|group| unrecovered_trials(group) > 0);
+    let has_bounds = groups.iter().any(|group| is_lower_bound(group));
+    let has_unrecovered = groups.iter().any(|group| unrecovered_trials(group) > 0);
     let has_leaders = groups
         .iter()
         .any(|group| mean_of(group, Measurement::NewLeaderMs).is_some());
@@ -186,6 +191,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let caption = [
         CAPTION,
         if has_bounds { BOUNDS_CAPTION } else { "" },
+        if has_unrecovered {
+            UNRECOVERED_CAPTION
+        } else {
+            ""
+        },
         if has_timeouts { TIMEOUTS_CAPTION } else { "" },
         if has_leaders { NEW_LEADER_CAPTION } else { "" },
         if has_trials_without_outage {
@@ -202,12 +212,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let trial_outages_ms = trial_outages_ms(group);
         let [mut mean, interval] = estimate(outage_ms(group));
         let mut range = cells::range(&trial_outages_ms);
-        let mut unrecovered = Cell::Unknown;
-        if let count @ 1.. = unrecovered_trials(group) {
+        if is_lower_bound(group) {
             mean = Cell::text(format!(">{}", mean.shown()));
             range = Cell::Unknown;
-            unrecovered = Cell::count(count as u64);
         }
+        let unrecovered = unrecovered_trials(group);
         let [catch_up, _] = cells::measurement(&group.measure(ALL, Metric::CatchUp));
         table.about(&[group]).row(vec![
             Cell::text(&group.config().workload),
@@ -223,7 +232,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 .attempt_limit_ms
                 .map_or(Cell::Unknown, Cell::count),
             cells::trials_of(trial_outages_ms.len(), group),
-            unrecovered,
+            Cell::count(unrecovered as u64).only_if(unrecovered > 0),
             Cell::number(mean_of(group, Measurement::NewLeaderMs)),
             Cell::number(mean_of(group, Measurement::GapBeforeFaultMs))
                 .only_if(has_trials_without_outage),
@@ -306,7 +315,7 @@ pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
     if !is_outage(group) {
         return Some(format!("After {fault}, writes continue."));
     }
-    let bound_prefix = if unrecovered_trials(group) > 0 {
+    let bound_prefix = if is_lower_bound(group) {
         "over"
     } else {
         "about"
@@ -429,7 +438,7 @@ fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     }
     let mut time = format!("{}{} ms", bound_prefix(group), rounded(outage_ms(group)?));
     let trials = spread(trial_outages_ms(group))?;
-    if sig3(trials.min) != sig3(trials.max) && unrecovered_trials(group) == 0 {
+    if sig3(trials.min) != sig3(trials.max) && !is_lower_bound(group) {
         let range = span(trial_outages_ms(group), sig3)?;
         time = format!("{range} ms, {time} on average");
     }
@@ -509,7 +518,7 @@ fn value_notes(groups: &[&Group<'_>]) -> String {
 
 /// Gives the shortest and the longest outage of any trial, unless one is only a lower bound.
 fn trial_range_note(groups: &[&Group<'_>]) -> Option<String> {
-    if groups.iter().any(|group| unrecovered_trials(group) > 0) {
+    if groups.iter().any(|group| is_lower_bound(group)) {
         return None;
     }
     let outages_ms = groups.iter().flat_map(|group| trial_outages_ms(group));

@@ -136,9 +136,9 @@ fn fault_trials<'a>(group: &Group<'a>) -> Vec<FaultTrial<'a>> {
 
 fn fault_row(group: &Group<'_>, trials: &[FaultTrial<'_>]) -> Vec<Cell> {
     let outages_ms = in_all(trials, |trial| Some(trial.outage?.ms));
-    let is_unended = trials
+    let is_bound = trials
         .iter()
-        .any(|trial| trial.outage.is_some_and(|outage| outage.is_unended));
+        .any(|trial| trial.outage.is_some_and(|outage| outage.is_lower_bound));
     let is_behind = trials
         .iter()
         .any(|trial| trial.catch_up.is_some_and(|catch_up| catch_up.is_unended));
@@ -148,10 +148,10 @@ fn fault_row(group: &Group<'_>, trials: &[FaultTrial<'_>]) -> Vec<Cell> {
         Cell::text(&group.config().workload),
         cells::system(group),
         Cell::text(&trials[0].name),
-        mean_cell(&outages_ms, is_unended),
-        interval.only_if(!is_unended),
-        cells::range(&outages_ms).only_if(!is_unended),
-        mean_cell(&in_all(trials, |trial| trial.fault.gap_ms), is_unended),
+        mean_cell(&outages_ms, is_bound),
+        interval.only_if(!is_bound),
+        cells::range(&outages_ms).only_if(!is_bound),
+        mean_cell(&in_all(trials, |trial| trial.fault.gap_ms), is_bound),
         mean_cell(&in_all(trials, |trial| trial.fault.new_leader_ms), false),
         mean_cell(&in_all(trials, |trial| Some(trial.catch_up?.ms)), is_behind),
         election_timeout_ms(group.config())
