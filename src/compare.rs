@@ -9,7 +9,7 @@ use telegraft_formats::workload::counted;
 
 use crate::args::Format;
 use crate::exit::{Exit, Failure};
-use crate::{options, output};
+use crate::{options, out_file, output};
 
 const EXAMPLE: &str = "\
 Examples:
@@ -41,7 +41,7 @@ docs/compare.md explains the columns, the tests, the JSON and build checks.";
 
 /// Compare results, and test the differences for significance.
 ///
-/// Two directories: compares the second with the first. Three or more: shows the trend over time. Only matching configurations
+/// Two directories: compares the second with the first. Three or more: shows the trend, in the order given. Only matching configurations
 /// are compared; the output lists the others.
 ///
 /// Instead of a directory, you can give files with the text output of YCSB, hey, oha or etcd's
@@ -90,7 +90,16 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
-    let mut comparison = compare(&args)?;
+    let sides: Vec<Vec<PathBuf>> = args
+        .directories
+        .iter()
+        .map(|joined| split_paths(joined))
+        .collect();
+    let mut comparison = compare(&args, &sides)?;
+    if let Some(path) = &args.out {
+        let is_earlier_page = |path: &Path| Comparison::is_page(&out_file::content(path));
+        out_file::prepare(path, &sides.concat(), is_earlier_page)?;
+    }
     let regressions = args
         .fail_on_regression
         .map(|Percent(limit)| comparison.find_regressions(limit).clone());
@@ -116,14 +125,9 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     }
 }
 
-fn compare(args: &Args) -> Result<Comparison, Failure> {
-    let directories: Vec<Vec<PathBuf>> = args
-        .directories
-        .iter()
-        .map(|joined| split_paths(joined))
-        .collect();
+fn compare(args: &Args, sides: &[Vec<PathBuf>]) -> Result<Comparison, Failure> {
     let Percent(noise) = args.noise;
-    let comparison = match (args.by, args.halves, directories.as_slice()) {
+    let comparison = match (args.by, args.halves, sides) {
         (Some(setting), _, all) => compare::by(&all.concat(), setting, noise),
         (None, true, all) => compare::halves(&all.concat(), noise),
         (None, false, [a, b]) => compare::sides(a, b, noise),

@@ -35,6 +35,7 @@ mod exit;
 mod help;
 mod hints;
 mod options;
+mod out_file;
 mod output;
 mod publish;
 mod query;

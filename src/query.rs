@@ -1,18 +1,16 @@
 //! The options and the output that `telegraft table` and `telegraft plot` share.
 
 use std::fs;
-use std::io::{BufRead as _, BufReader, Read as _};
-use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use telegraft_analysis::report::is_user_table;
-use telegraft_analysis::report::query::{Filter, Output, Query, QueryError};
+use telegraft_analysis::report::query::{Filter, Output, Query, QueryError, is_saved_table};
 use telegraft_cluster::say;
 
 use crate::exit::{Exit, Failure};
-use crate::output;
 use crate::user_table::UserTableArgs;
+use crate::{out_file, output};
 
 pub(crate) const LAYOUT: &str = "Layout";
 
@@ -84,18 +82,8 @@ impl QueryArgs {
             other => Failure::usage(other),
         })?;
         if let Some(out) = out {
-            let write_error = || Failure::io(format!("write {}", out.display()));
-            // Create the directories first: a path such as `new/../runs.csv` resolves only then.
-            if let Some(parent) = out.parent() {
-                fs::create_dir_all(parent).map_err(write_error())?;
-            }
-            if self.may_be_input(out) {
-                return Err(Failure::usage(format!(
-                    "{} exists and may be an input: choose another --out",
-                    out.display()
-                )));
-            }
-            fs::write(out, bytes).map_err(write_error())?;
+            out_file::prepare(out, &self.paths, is_saved_table)?;
+            fs::write(out, bytes).map_err(Failure::io(format!("write {}", out.display())))?;
             say!("Wrote {}", out.display());
         } else {
             output::print(&String::from_utf8_lossy(&bytes))?;
@@ -128,46 +116,6 @@ impl QueryArgs {
             without_intervals: self.no_ci,
         })
     }
-
-    /// Whether `out` is one of the paths, or an existing file in a result directory that neither
-    /// `table` nor `plot` can have written.
-    fn may_be_input(&self, out: &Path) -> bool {
-        let Ok(out) = out.canonicalize() else {
-            return false;
-        };
-        let file_id = |path: &Path| fs::metadata(path).ok().map(|file| (file.dev(), file.ino()));
-        let is_document = extension::<String>(&out)
-            .is_some_and(|suffix| ["txt", "md", "tex", "svg", "pdf", "png"].contains(&&*suffix));
-        let is_in_results = out
-            .ancestors()
-            .map(|directory| directory.join("runs.csv"))
-            .any(|runs| runs.is_file() && !is_user_table(&runs));
-        let is_named_input = self.paths.iter().any(|path| file_id(path) == file_id(&out));
-        if is_named_input {
-            return true;
-        }
-        if !is_in_results {
-            return false;
-        }
-        if out.ends_with("report.md") {
-            return true;
-        }
-        !is_document && !is_table_output(&out)
-    }
-}
-
-/// Whether a file begins like the CSV or JSON of `telegraft table`.
-fn is_table_output(path: &Path) -> bool {
-    const LONGEST_HEADER: u64 = 1 << 16;
-    if !path.is_file() {
-        return false;
-    }
-    let Ok(file) = fs::File::open(path) else {
-        return false;
-    };
-    let mut lines = BufReader::new(file.take(LONGEST_HEADER)).lines();
-    let header = lines.next().and_then(Result::ok);
-    header.is_some_and(|line| line.ends_with(",flags") || line.starts_with("{\"title\":"))
 }
 
 /// Parses the extension of a file's name.

@@ -14,9 +14,9 @@ use telegraft_formats::workload::counted;
 use crate::args::{Format, PercentileArgs};
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
-use crate::output;
 use crate::publish::{self, ReportArgs};
 use crate::user_table::UserTableArgs;
+use crate::{out_file, output};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -112,7 +112,7 @@ pub(crate) struct Args {
     /// Update the tables, figures and numbers in this Markdown file.
     ///
     /// No report is written. Figures are linked from `plots/` in the directory of --out.
-    /// If several DIRs give another plot than that, it is written into `FILE-plots/`.
+    /// If the DIRs give another plot than that, it is written into `FILE-plots/`.
     #[arg(long, value_name = "FILE.md", help_heading = INSTEAD_HEADING, conflicts_with = "ReportArgs")]
     write_up: Option<PathBuf>,
     /// Only check whether --write-up would change the file.
@@ -342,10 +342,19 @@ fn refresh_write_up(args: &Args, out: &Path, file: &Path) -> Result<Exit, Failur
 /// Runs `--export json`.
 fn export_json(args: &Args, text: &str) -> Result<Exit, Failure> {
     match &args.out {
-        Some(file) => write_file(file, text)?,
+        Some(file) => {
+            out_file::prepare(file, &args.directories, is_json_export)?;
+            write_file(file, text)?;
+        }
         None => output::print(text)?,
     }
     Ok(Exit::Done)
+}
+
+/// Whether `--export json` wrote the file.
+fn is_json_export(path: &Path) -> bool {
+    let parsed = out_file::content(path).parse::<serde_json::Value>();
+    parsed.is_ok_and(|report| report["tables"].is_object())
 }
 
 /// Runs `--export hdr-percentiles` for result directories.

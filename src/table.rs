@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use telegraft_analysis::report::query::{Rename, TableFormat, TableLayout};
+use telegraft_analysis::report::query::{Rename, TableFormat, TableLayout, marked_as_saved};
 
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
@@ -106,6 +106,12 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     // Only a terminal wraps long lines, so pipes and files get the table in one piece.
     let terminal_width = output::terminal_width().filter(|_| out.is_none());
     let max_width = terminal_width.unwrap_or(usize::MAX);
-    args.query
-        .run(out, |query| query.table_within(&layout, max_width))
+    args.query.run(out, |query| {
+        let mut table = query.table_within(&layout, max_width)?;
+        if out.is_some() {
+            let text = String::from_utf8_lossy(&table.bytes);
+            table.bytes = marked_as_saved(&text, layout.format).into_bytes();
+        }
+        Ok(table)
+    })
 }

@@ -120,8 +120,14 @@ async fn wrong_names_exit_with_2_and_list_the_valid_ones() {
 async fn no_input_is_overwritten() {
     let dir = workspace();
     file(dir.path(), "a/report.md", "# Telegraft");
-    for _ in 0..2 {
-        run(&dir, "table a --out a/own.csv").await.exits_with(0);
+    for command in [
+        "table a --out a/own.csv",
+        "compare a --by replicas --out a/comparison",
+        "report a --export json --out a/report.json",
+    ] {
+        // The second one replaces the output of the first.
+        run(&dir, command).await.exits_with(0);
+        run(&dir, command).await.exits_with(0);
     }
     symlink("a/runs.csv", dir.path().join("link.png")).unwrap();
     for (command, out) in [
@@ -131,6 +137,10 @@ async fn no_input_is_overwritten() {
         ("table a", "a/report.md"),
         ("table a/runs.csv", "a/environment.json"),
         ("plot a --x replicas", "link.png"),
+        ("compare a --by replicas", "a/runs.csv"),
+        ("compare a a", "a/report.json"),
+        ("report a --export json", "a/runs.csv"),
+        ("report a --export json", "a/environment.json"),
     ] {
         let read = || fs::read(dir.path().join(out.trim_start_matches("new/../"))).unwrap();
         let before = read();
@@ -139,6 +149,29 @@ async fn no_input_is_overwritten() {
             .exits_with(2);
         assert_eq!(read(), before);
     }
+}
+
+#[tokio::test]
+async fn a_report_leaves_saved_tables_alone() {
+    let dir = workspace();
+    let path = |name: &str| dir.path().join("mine-report/tables").join(name);
+    let read = |name: &str| fs::read_to_string(path(name)).unwrap();
+    run(&dir, "report mine.csv").await.exits_with(0);
+    // The report has a table `aggregate`, and none named `sweep`.
+    let saved = ["aggregate.tex", "aggregate.md", "sweep.tex", "sweep.csv"];
+    for name in saved {
+        let command = format!("table mine.csv --out mine-report/tables/{name}");
+        run(&dir, &command).await.exits_with(0);
+    }
+    fs::write(path("latency.md"), "my notes").unwrap();
+    let command = "table mine.csv --out mine-report/tables/latency.tex";
+    run(&dir, command).await.exits_with(0);
+    let before = saved.map(read);
+    file(dir.path(), "mine.csv", "nodes,throughput\n1,900\n3,123\n");
+    run(&dir, "report mine.csv").await.exits_with(0);
+    assert_eq!(saved.map(read), before);
+    assert_eq!(read("latency.md"), "my notes");
+    assert!(read("aggregate.csv").contains("123"));
 }
 
 #[tokio::test]

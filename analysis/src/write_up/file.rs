@@ -77,9 +77,9 @@ fn format_errors(path: &Path, errors: &[LineError]) -> String {
 }
 
 /// Refreshes the Markdown file `file` from the result directories `paths`. Figures are linked to
-/// the plots of the report in `out`. If `paths` has several directories and that report has another
-/// plot, the right one is written into `NAME-plots/` beside `NAME.md`. The file is replaced
-/// atomically, or not at all if `check` is set or an error occurs.
+/// the plots of the report in `out`. If that report has another plot, the right one is written
+/// into `NAME-plots/` beside `NAME.md`. The file is replaced atomically,
+/// or not at all if `check` is set or an error occurs.
 ///
 /// # Errors
 /// If the results or the file cannot be read, the file cannot be written, a marker has an error, or
@@ -200,9 +200,8 @@ impl PlotDirectory {
 struct Results {
     document: Document,
     plots: PlotDirectory,
-    /// Where the plots of several directories go if `plots` has others. Those usually belong to the
-    /// first directory's own report, so they must stay.
-    copies: Option<PlotDirectory>,
+    /// Where a plot goes if `plots` has another. That one belongs to its report, so it must stay.
+    copies: PlotDirectory,
     /// The command that writes the report.
     command: String,
 }
@@ -229,9 +228,7 @@ impl Results {
         Ok(Results {
             document,
             plots: PlotDirectory::new(out.join(PLOTS), file)?,
-            copies: (paths.len() > 1)
-                .then(|| PlotDirectory::beside(file))
-                .transpose()?,
+            copies: PlotDirectory::beside(file)?,
             command: report_command(paths, out),
         })
     }
@@ -258,21 +255,28 @@ impl Results {
         let file = format!("{}.svg", figure.name);
         let path = self.plots.path.join(&file);
         let target = url(&self.plots.link.join(&file));
-        let command = self.command.clone();
         if !path.is_file() {
+            let command = self.command.clone();
             return Err(Problem::NoFigureFile { path, command });
         }
         let svg = figure.standalone().svg;
         if has_content(&path, &svg) {
             return Ok((target, None));
         }
-        let Some(directory) = &self.copies else {
-            return Ok((target, Some(Concern::OutdatedPlot { path, command })));
-        };
-        let copy = directory.path.join(&file);
+        // Markers may take figures of the same name from different results.
+        let mut file = file;
+        let mut number = 1;
+        while copies
+            .get(&self.copies.path.join(&file))
+            .is_some_and(|other| *other != svg)
+        {
+            number += 1;
+            file = format!("{}.{number}.svg", figure.name);
+        }
+        let copy = self.copies.path.join(&file);
         copies.insert(copy.clone(), svg);
         let concern = Concern::CopiedPlot { other: path, copy };
-        Ok((url(&directory.link.join(file)), Some(concern)))
+        Ok((url(&self.copies.link.join(file)), Some(concern)))
     }
 }
 
@@ -412,7 +416,7 @@ mod tests {
         assert_eq!(refresh_with_out().expect("it is there"), Outcome::Changed);
         let text = fs::read_to_string(&file).expect("it is there");
         assert!(
-            text.contains("](out/plots/throughput-replicas.svg)"),
+            text.contains("](w-plots/throughput-replicas.svg)"),
             "{text}"
         );
         let quoted = format!(
@@ -430,6 +434,7 @@ mod tests {
         let error = refresh_with_out().expect_err("no such results").to_string();
         assert!(error.contains(":1: the results in "), "{error}");
         fs::remove_dir_all(&out).expect("it can be removed");
+        fs::remove_dir_all(work.path().join("w-plots")).expect("it can be removed");
         fs::write(&file, b"a\n\xff").expect("written");
         let error = refresh_file().expect_err("it is not text").to_string();
         assert!(error.ends_with("w.md:2: it is not valid UTF-8"), "{error}");

@@ -27,8 +27,6 @@ pub(super) enum Concern {
     Ambiguous(Vec<String>),
     /// The report's file has another plot, so the write-up links to its own `copy`.
     CopiedPlot { other: PathBuf, copy: PathBuf },
-    /// The linked file has another plot than `command` would write.
-    OutdatedPlot { path: PathBuf, command: String },
 }
 
 impl fmt::Display for Warning {
@@ -57,15 +55,9 @@ impl fmt::Display for Warning {
             ),
             Concern::CopiedPlot { other, copy } => write!(
                 f,
-                "note: {} is not the plot of these directories together, so `{key}` links to {}.",
+                "note: {} was drawn from other results or by another version, so `{key}` links to {}.",
                 other.display(),
                 copy.display()
-            ),
-            Concern::OutdatedPlot { path, command } => write!(
-                f,
-                "{MARK} `{key}` links to {}, which was drawn from other results or by another \
-                 version: `{command}` draws it again.",
-                path.display()
             ),
         }
     }

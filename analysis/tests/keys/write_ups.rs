@@ -148,7 +148,7 @@ fn a_write_up_of_several_directories_links_to_the_plot_of_all_of_them() {
 }
 
 #[test]
-fn a_link_to_the_plot_of_other_results_gets_a_warning() {
+fn a_write_up_never_links_to_the_plot_of_other_results() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [
         results(dir.path().join("first"), &[1, 3]),
@@ -156,8 +156,35 @@ fn a_link_to_the_plot_of_other_results_gets_a_warning() {
     ];
     let file = text_with_plot(dir.path());
     assert_eq!(refresh(&paths[..1], &file, false).1, [""; 0]);
+    let own_plot = plot_of(&paths[0]);
     report::write_all(&paths, &paths[0]).unwrap();
     assert_eq!(refresh(&paths, &file, false).1, [""; 0]);
-    let (_, warnings) = refresh(&paths[..1], &file, false);
-    assert!(warnings[0].contains("draws it again"), "{warnings:?}");
+    assert_eq!(refresh(&paths[..1], &file, true).0, Outcome::Changed);
+    refresh(&paths[..1], &file, false);
+    assert!(linked_plot(&file) == own_plot);
+}
+
+#[test]
+fn copied_plots_of_the_same_name_do_not_replace_each_other() {
+    let dir = tempfile::tempdir().unwrap();
+    let paths = [
+        results(dir.path().join("first"), &[1, 3]),
+        results(dir.path().join("second"), &[5, 7]),
+    ];
+    let own_plots = paths.each_ref().map(|path| plot_of(path));
+    for path in &paths {
+        fs::write(path.join(format!("plots/{PLOT}.svg")), "outdated").unwrap();
+    }
+    let file = text_with_plot(dir.path());
+    let other = format!("\n<!-- telegraft:figure {PLOT} from second -->\n<!-- /telegraft -->\n");
+    fs::write(&file, fs::read_to_string(&file).unwrap() + &other).unwrap();
+    refresh(&paths[..1], &file, false);
+    let text = fs::read_to_string(&file).unwrap();
+    let links = text.split("](").skip(1);
+    let targets = links.map(|rest| dir.path().join(rest.split_once(')').unwrap().0));
+    assert!(
+        targets
+            .map(|path| fs::read_to_string(path).unwrap())
+            .eq(own_plots)
+    );
 }

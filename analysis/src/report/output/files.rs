@@ -11,6 +11,7 @@ use super::own_files;
 use super::table;
 use crate::plots::PNG_SCALE;
 use crate::report::document::{Document, MICROBENCH_PREFIX, TableId};
+use crate::report::query::is_saved_table;
 use crate::{AnalysisError, io_failure};
 
 /// The directory of the tables.
@@ -32,7 +33,7 @@ const PAGE: &str = "report.html";
 /// Writes `report.md`, `report.html`, `tables/` and `plots/` into `out`, which is created if
 /// necessary. Existing files change only after all new files are written. Then the new files
 /// replace the old ones, and tables and plots that only an earlier report had are removed. Files
-/// that are not from a report stay.
+/// that are not from a report stay. A file of `telegraft table` takes the place of the report's.
 ///
 /// # Errors
 /// If a file that is not from a report has one of these names, a directory cannot be created, or a
@@ -58,13 +59,14 @@ pub(crate) fn write(
             Cow::Borrowed(values.as_bytes()),
         ));
     }
+    files.retain(|(name, _)| !(name.starts_with(TABLES) && is_saved_table(&out.join(name))));
     for (name, _) in &files {
         let path = out.join(name);
         let is_ours = match name.as_str() {
             MARKDOWN => own_files::is_markdown(&path),
             PAGE => own_files::is_page(&path),
             _ if name.starts_with(PLOTS) => own_files::is_plot(&path),
-            _ => own_files::is_table(&path),
+            _ => is_report_table(&path),
         };
         if !is_ours && fs::symlink_metadata(&path).is_ok() {
             return Err(AnalysisError::Foreign { path });
@@ -94,7 +96,7 @@ pub(crate) fn write(
         fs::rename(staging.path().join(name), &path).map_err(io_failure("write", &path))?;
     }
     let written: BTreeSet<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
-    let is_table = |path: &Path| has_table_name(path) && own_files::is_table(path);
+    let is_table = |path: &Path| has_table_name(path) && is_report_table(path);
     remove_stale(out, TABLES, &written, is_table)?;
     remove_stale(out, PLOTS, &written, own_files::is_plot)
 }
@@ -145,6 +147,15 @@ fn remove_stale(
         fs::remove_file(&path).map_err(io_failure("remove an earlier report's", &path))?;
     }
     Ok(())
+}
+
+/// Whether a report wrote this file of a table. If `telegraft table` has replaced the LaTeX file
+/// that identifies the others, only a complete set of files is taken for a report's.
+fn is_report_table(path: &Path) -> bool {
+    let exists = |extension: &&str| path.with_extension(extension).exists();
+    let is_identified =
+        !is_saved_table(&path.with_extension("tex")) || TABLE_EXTENSIONS.iter().all(exists);
+    own_files::is_table(path) && !is_saved_table(path) && is_identified
 }
 
 /// Whether a report can have a table with this name.

@@ -8,6 +8,7 @@
 //! | `reference.rs` | the ratios of `--relative-to` |
 //! | `notes.rs` | what readers must know about a selection |
 //! | `table.rs`, `plot/` | the layouts |
+//! | `saved.rs` | the mark by which a report leaves a user's saved table alone |
 //! | `renames.rs` | a user's own names for the values and headings of a table |
 //! | `view.rs`, `command.rs` | the same for a report, with the command that shows the same values |
 
@@ -18,6 +19,7 @@ pub(super) mod plot;
 mod reference;
 mod renames;
 pub(super) mod results;
+mod saved;
 pub(super) mod selection;
 pub(super) mod table;
 mod view;
@@ -29,6 +31,7 @@ use std::str::FromStr;
 pub use plot::{PlotFormat, PlotLayout, Size};
 pub use renames::Rename;
 pub(crate) use results::{MAX_RATE, Results};
+pub use saved::{is_saved_table, marked_as_saved};
 pub use table::{TableFormat, TableLayout};
 use telegraft_formats::run_table::Choices;
 pub(crate) use view::View;

@@ -1,0 +1,28 @@
+//! Marks and recognises the files of `telegraft table`. They belong to the user, so a report leaves
+//! them alone, even among its own tables.
+
+use std::path::Path;
+
+use super::TableFormat;
+use crate::report::output::own_files::head;
+
+const MARK: &str = "Written by `telegraft table`.";
+
+/// Returns a rendered table with a first line that [`is_saved_table`] recognises. CSV and JSON need
+/// no mark, because no report begins like them.
+pub fn marked_as_saved(table: &str, format: TableFormat) -> String {
+    match format {
+        // The first line is a comment already, which names the packages.
+        TableFormat::Latex => table.replacen('\n', &format!(" {MARK}\n"), 1),
+        TableFormat::Markdown => format!("<!-- {MARK} -->\n\n{table}"),
+        TableFormat::Text | TableFormat::Csv | TableFormat::Json => table.to_owned(),
+    }
+}
+
+/// Whether `telegraft table` wrote the file, in any format but text.
+pub fn is_saved_table(path: &Path) -> bool {
+    let head = head(path).unwrap_or_default();
+    head.lines().next().is_some_and(|line| {
+        line.contains(MARK) || line.ends_with(",flags") || line.starts_with("{\"title\":")
+    })
+}
