@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use telegraft_formats::results::Percentile;
+use telegraft_formats::results::{Percentile, SettingValue};
 
 use super::blanks::Role;
 use super::doubts::Doubt;
@@ -110,6 +110,14 @@ pub(crate) enum Cell {
     System(String, Option<u64>),
     /// The first number out of the second, for example `2/3`.
     Of(u64, u64),
+    /// A text that holds values, such as `−34 % (−38 to −29)`. CSV has each in its own field.
+    Phrase {
+        shown: String,
+        /// What CSV has in the cell's own column.
+        value: Box<Cell>,
+        /// The other values, each with the end of its extra column's key.
+        extras: Vec<(&'static str, Cell)>,
+    },
     /// A cell with [`MARK`] before it.
     Marked(Box<Cell>),
     /// A value that may be distorted, or the name of a row of such values. Readers see it with
@@ -306,6 +314,24 @@ impl Cell {
         Cell::Number(Number::count(value))
     }
 
+    pub(crate) fn phrase(shown: String, value: Cell, extras: Vec<(&'static str, Cell)>) -> Self {
+        Cell::Phrase {
+            shown,
+            value: Box::new(value),
+            extras,
+        }
+    }
+
+    /// The value of a setting in a column of labels. CSV has a number without its separators.
+    pub(crate) fn setting(value: &SettingValue) -> Self {
+        match value {
+            SettingValue::Number(number) => {
+                Cell::phrase(value.to_string(), Cell::number(Some(*number)), Vec::new())
+            }
+            SettingValue::Word(word) => Cell::text(word),
+        }
+    }
+
     /// Puts [`MARK`] before the cell.
     pub(crate) fn marked(self) -> Self {
         match self {
@@ -364,7 +390,9 @@ impl Cell {
     /// Returns the text for readers.
     pub(crate) fn shown(&self) -> String {
         match self {
-            Cell::Text(text) | Cell::PartlyMarked { shown: text, .. } => text.clone(),
+            Cell::Text(text)
+            | Cell::Phrase { shown: text, .. }
+            | Cell::PartlyMarked { shown: text, .. } => text.clone(),
             Cell::Number(number) => number.to_string(),
             Cell::Sparse(number) => format!("{MARK} {number}"),
             Cell::Interval(low, high) => format!("{low}–{high}"),

@@ -107,10 +107,14 @@ fn name_and_time(benchmark: Option<&Benchmark>) -> [Cell; 2] {
         return [Cell::Unknown, Cell::Unknown];
     };
     let units = time_units(&[benchmark]);
-    let value = sig3(units.value(time(benchmark).value));
+    let value = units.value(time(benchmark).value);
     [
         Cell::text(name(benchmark)),
-        Cell::text(format!("{value} {}", units.symbol())),
+        Cell::phrase(
+            format!("{} {}", sig3(value), units.symbol()),
+            Cell::number(Some(value)),
+            vec![("unit", Cell::text(units.symbol()))],
+        ),
     ]
 }
 

@@ -134,7 +134,12 @@ fn bottleneck(run: &Run) -> Cell {
         Some(Limit::By(resource, utilization)) => {
             let host =
                 limiting_host(run, resource).map_or(String::new(), |host| format!(" of {host}"));
-            Cell::text(format!("{resource}{host} ({:.0} %)", utilization * 100.0))
+            let percent = utilization * 100.0;
+            Cell::phrase(
+                format!("{resource}{host} ({percent:.0} %)"),
+                Cell::Text(format!("{resource}{host}")),
+                vec![("percent", Cell::number(Some(percent)))],
+            )
         }
         Some(Limit::Connections) => Cell::text("connections"),
         Some(Limit::Nothing) => Cell::text("nothing"),

@@ -279,7 +279,19 @@ pub(crate) fn describe_ratio_operands(difference: Difference) -> String {
 pub(crate) fn ratio_basis(difference: Option<Difference>) -> Cell {
     match difference {
         Some(difference) if difference.differs_from_rows => {
-            Cell::Text(describe_ratio_operands(difference))
+            let (operands, unit) = ratio_operands(difference);
+            let endings = match unit {
+                "" => ["numerator", "denominator"],
+                _ => ["numerator_ms", "denominator_ms"],
+            };
+            Cell::phrase(
+                describe_ratio_operands(difference),
+                Cell::Text(difference.trials()),
+                endings
+                    .into_iter()
+                    .zip(operands.map(Cell::Number))
+                    .collect(),
+            )
         }
         _ => Cell::Unknown,
     }

@@ -8,17 +8,14 @@
 //! - Spreadsheets read each value with its type. `2/3` becomes 2 in its own column, and 3 in
 //!   another one whose name ends in `_of`. Text that looks like a formula or a date has an
 //!   apostrophe before it.
-//! - Extra columns hold what other formats show inside a cell: `replicas`, which is part of a
-//!   system's name, and `marked`, which lists the keys of the cells with ⚠. A mark for a distortion
-//!   counts only in the tables `results` and `aggregate`, where that column moves no other. It
-//!   also lists the cells of an intended overload, which have no ⚠.
+//! - A field has one value. Extra columns hold what other formats show inside a cell: `replicas`,
+//!   which is part of a system's name, the other values of a [`Cell::Phrase`], and `marked`. That
+//!   lists the keys of the cells with ⚠, and those of an intended overload, which have none.
 
 use telegraft_formats::workload::spreadsheet::needs_apostrophe;
 
 use crate::number::Number;
-use crate::report::document::{
-    BEYOND_TIMEOUT, Cell, Column, ColumnKind, Table, TableId, UNKNOWN, key_with,
-};
+use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, ColumnKind, Table, UNKNOWN, key_with};
 
 /// The number of significant digits.
 const DIGITS: usize = 9;
@@ -56,25 +53,21 @@ impl Table {
 
     /// Returns the extra columns that have values.
     fn extra_columns(&self) -> Vec<ExtraColumn> {
-        let mut extra = Vec::new();
+        let mut extra: Vec<ExtraColumn> = Vec::new();
         for (at, column) in self.columns.iter().enumerate() {
-            let mut cells = self.rows.iter().map(|row| row[at].unmarked());
-            let Some(cell) = cells.find(|cell| second_number(cell).is_some()) else {
-                continue;
-            };
-            let key = match (cell, column.key.as_ref()) {
-                (Cell::System(..), "system") => "replicas".to_owned(),
-                (Cell::System(..), key) => format!("{key}_replicas"),
-                (_, key) => format!("{key}_of"),
-            };
-            if !self.columns.iter().any(|column| column.key == key) {
-                let numbers = self.rows.iter().map(|row| second_number(&row[at]));
-                let fields =
-                    numbers.map(|number| number.as_ref().map_or(String::new(), u64::to_string));
-                extra.push(ExtraColumn {
-                    key,
-                    fields: fields.collect(),
-                });
+            for (row, cells) in self.rows.iter().enumerate() {
+                for (key, value) in extra_values(&column.key, &cells[at]) {
+                    if self.position(&key).is_some() {
+                        continue;
+                    }
+                    let known = extra.iter().position(|column| column.key == key);
+                    let index = known.unwrap_or_else(|| {
+                        let fields = vec![String::new(); self.rows.len()];
+                        extra.push(ExtraColumn { key, fields });
+                        extra.len() - 1
+                    });
+                    extra[index].fields[row] = field(&value);
+                }
             }
         }
         let marked: Vec<String> = (0..self.rows.len())
@@ -89,11 +82,6 @@ impl Table {
         extra
     }
 
-    fn lists_mark(&self, cell: &Cell) -> bool {
-        let lists_doubts = matches!(self.id(), Some(TableId::Results | TableId::Aggregate));
-        cell.is_marked() || cell.is_doubted() && lists_doubts
-    }
-
     /// Returns the keys of the marked cells in a row.
     fn marked_keys(&self, at: usize) -> String {
         let has_csv_only_mark = |column: &Column| {
@@ -101,19 +89,29 @@ impl Table {
             marks.any(|(row, key)| *row == at && *key == column.key)
         };
         let cells = self.columns.iter().zip(&self.rows[at]);
-        let marked =
-            cells.filter(|(column, cell)| self.lists_mark(cell) || has_csv_only_mark(column));
+        let marked = cells.filter(|(column, cell)| has_mark(cell) || has_csv_only_mark(column));
         let keys: Vec<&str> = marked.map(|(column, _)| column.key.as_ref()).collect();
         keys.join(" ")
     }
 }
 
-/// Returns the number that goes into an extra column: a system's replicas, or the 3 of `2/3`.
-fn second_number(cell: &Cell) -> Option<u64> {
+fn has_mark(cell: &Cell) -> bool {
+    cell.is_marked() || cell.is_doubted() || matches!(cell, Cell::Sparse(_))
+}
+
+/// Returns the values of a cell in the column `key` that go into extra columns, with their keys.
+fn extra_values(key: &str, cell: &Cell) -> Vec<(String, Cell)> {
     match cell.unmarked() {
-        Cell::System(_, replicas) => replicas,
-        Cell::Of(_, all) => Some(all),
-        _ => None,
+        Cell::System(_, Some(replicas)) if key == "system" => {
+            vec![("replicas".to_owned(), Cell::count(replicas))]
+        }
+        Cell::System(_, Some(replicas)) => vec![(format!("{key}_replicas"), Cell::count(replicas))],
+        Cell::Of(_, all) => vec![(format!("{key}_of"), Cell::count(all))],
+        Cell::Phrase { extras, .. } => extras
+            .into_iter()
+            .map(|(ending, value)| (format!("{key}_{ending}"), value))
+            .collect(),
+        _ => Vec::new(),
     }
 }
 
@@ -128,23 +126,32 @@ fn headers(column: &Column) -> Vec<String> {
 /// Returns one field for each header of the column.
 fn fields(column: &Column, cell: &Cell) -> Vec<String> {
     let cell = &cell.unmarked();
-    let field = |cell: &Cell| match cell {
-        Cell::Text(text) | Cell::System(text, _) => spreadsheet_text(text),
-        Cell::Of(count, _) => count.to_string(),
-        Cell::Number(number) | Cell::Sparse(number) => decimal_digits(*number),
-        Cell::Interval(low, high) => format!("{}–{}", decimal_digits(*low), decimal_digits(*high)),
-        Cell::BeyondTimeout => BEYOND_TIMEOUT.to_owned(),
-        Cell::Unknown | Cell::Marked(_) | Cell::Doubted(..) | Cell::PartlyMarked { .. } => {
-            String::new()
-        }
-    };
     match (column.kind, cell) {
         (ColumnKind::Interval, Cell::Interval(low, high)) => {
             vec![decimal_digits(*low), decimal_digits(*high)]
         }
         // Both bounds have the same text.
         (ColumnKind::Interval, cell) => vec![field(cell), field(cell)],
+        // A lower bound keeps its sign.
+        (ColumnKind::Number, Cell::Text(bound)) if bound.starts_with(['>', '≥']) => {
+            vec![bound.replace(',', "")]
+        }
         (ColumnKind::Text | ColumnKind::Number, cell) => vec![field(cell)],
+    }
+}
+
+fn field(cell: &Cell) -> String {
+    match cell {
+        Cell::Text(text) | Cell::System(text, _) => spreadsheet_text(text),
+        Cell::PartlyMarked { unmarked, .. } => spreadsheet_text(unmarked),
+        Cell::Of(count, _) => count.to_string(),
+        Cell::Number(number) | Cell::Sparse(number) => decimal_digits(*number),
+        Cell::Interval(low, high) => format!("{}–{}", decimal_digits(*low), decimal_digits(*high)),
+        Cell::BeyondTimeout => BEYOND_TIMEOUT.to_owned(),
+        Cell::Unknown => String::new(),
+        Cell::Phrase { value: cell, .. } | Cell::Marked(cell) | Cell::Doubted(cell, _) => {
+            field(cell)
+        }
     }
 }
 
@@ -174,6 +181,8 @@ pub(super) fn measured(number: Number) -> Option<f64> {
 
 #[cfg(test)]
 mod tests {
+    use telegraft_formats::results::SettingValue;
+
     use super::*;
     use crate::report::document::Text;
 
@@ -246,6 +255,32 @@ mod tests {
             "system,of,p99_ms,trials,why,replicas,of_replicas,trials_of,marked\n\
              telegraft ×3,null,1234.5,10,'=1+1,3,,12,system p99_ms trials\n\
              telegraft ×5,telegraft ×3,,12,'10/10,5,3,,\n"
+        );
+    }
+
+    #[test]
+    fn each_field_has_one_plain_value() {
+        let columns = [
+            Column::text("clients", "clients"),
+            Column::text("change", "change"),
+            Column::number("p99_ms", "p99", "ms"),
+        ];
+        let clients = |count| Cell::setting(&SettingValue::Number(count));
+        let [value, low, high] = [-34.0, -38.0, -29.0].map(|percent| Cell::number(Some(percent)));
+        let ends = vec![("low", low), ("high", high)];
+        let change = Cell::phrase("−34 % (−38 to −29)".to_owned(), value, ends);
+        let mut table = Table::new("t", Text::default(), &columns);
+        table.row(vec![clients(64.0), Cell::text("1,5"), Cell::text(">1,200")]);
+        table.row(vec![
+            clients(4_000.0),
+            change.marked(),
+            Cell::Sparse(Number::sig3(7.0)),
+        ]);
+        assert_eq!(
+            table.csv(),
+            "clients,change,p99_ms,change_low,change_high,marked\n\
+             64,\"1,5\",>1200,,,\n\
+             4000,-34,7,-38,-29,change p99_ms\n"
         );
     }
 

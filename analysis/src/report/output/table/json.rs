@@ -88,7 +88,7 @@ impl Serialize for RowJson<'_> {
 impl Serialize for Cell {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
-            Cell::Text(text) => serializer.serialize_str(text),
+            Cell::Text(text) | Cell::Phrase { shown: text, .. } => serializer.serialize_str(text),
             Cell::Number(number) | Cell::Sparse(number) => {
                 JsonNumber(*number).serialize(serializer)
             }

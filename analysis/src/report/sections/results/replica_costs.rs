@@ -79,7 +79,7 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
                 .iter()
                 .find(|group| group.config().replicas == *size)?;
             if *group == base {
-                return Some(Cell::Text(baseline_value(base)?).with_doubts(cells::doubts(&[base])));
+                return Some(baseline_cell(base)?.with_doubts(cells::doubts(&[base])));
             }
             let comparison = difference(group, base, main_op(base), metric)?;
             spans_directories |= comparison.spans_directories;
@@ -91,7 +91,7 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
                     format!("{value} vs {baseline}{unit} ({size} replicas)"),
                 ));
             }
-            Some(Cell::Text(change(comparison)).with_doubts(cells::doubts(&[base, group])))
+            Some(change_cell(comparison).with_doubts(cells::doubts(&[base, group])))
         };
         let values = sizes.iter().map(cell);
         let mut row = vec![Cell::text(&name)];
@@ -165,14 +165,27 @@ fn name(context: &Context<'_>, group: &Group<'_>) -> String {
     parts.join(", ")
 }
 
-/// Returns the value that the changes refer to, as the main table has it.
-fn baseline_value(group: &Group<'_>) -> Option<String> {
-    Some(if group.is_open() {
-        format!(
-            "p50 {} ms",
-            sig3(cells::response_ms(group, main_op(group), P50)?)
-        )
+/// In CSV, the cell has the change in percent.
+fn change_cell(comparison: Difference) -> Cell {
+    let percent = |ratio: f64| Cell::number(Some((ratio - 1.0) * 100.0));
+    let ends = comparison.ratio.interval.map_or(Vec::new(), |ends| {
+        vec![
+            ("95_low", percent(ends.low)),
+            ("95_high", percent(ends.high)),
+        ]
+    });
+    Cell::phrase(change(comparison), percent(comparison.ratio.value), ends)
+}
+
+/// Shows the value that the changes refer to, as the main table has it. Its own change is 0.
+fn baseline_cell(group: &Group<'_>) -> Option<Cell> {
+    let (shown, key, value) = if group.is_open() {
+        let ms = cells::response_ms(group, main_op(group), P50)?;
+        (format!("p50 {} ms", sig3(ms)), "p50_ms", ms)
     } else {
-        format!("{} ops/s", sig3(group.ok_per_s(main_op(group))?))
-    })
+        let rate = group.ok_per_s(main_op(group))?;
+        (format!("{} ops/s", sig3(rate)), "ops_per_s", rate)
+    };
+    let baseline = vec![(key, Cell::number(Some(value)))];
+    Some(Cell::phrase(shown, Cell::count(0), baseline))
 }

@@ -399,7 +399,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
         ];
         for setting in &row.settings {
             let value = setting.stored_value.as_ref();
-            cells.push(value.map_or(Cell::Unknown, |value| Cell::text(value.to_string())));
+            cells.push(value.map_or(Cell::Unknown, Cell::setting));
         }
         cells.extend([
             cells::latency(row.delivery_p50),

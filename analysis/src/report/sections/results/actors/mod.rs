@@ -5,6 +5,7 @@ mod controls;
 use std::collections::BTreeMap;
 
 pub(crate) use controls::{figure, verdicts};
+use telegraft_formats::results::SettingValue;
 use telegraft_formats::results::{LogStorage, ReplicaMailbox};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::AS_NEEDED;
@@ -16,7 +17,7 @@ use crate::groups::metric::Metric;
 use crate::input::cluster::ActorMetrics;
 use crate::input::run::{Run, sum};
 use crate::lists::{listed, text_if};
-use crate::number::{Number, all_digits, count, mean, sig3};
+use crate::number::{Number, all_digits, mean, sig3};
 use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
 use crate::report::wording::caveats::{far_behind, lag, workload_and_load};
 use crate::report::wording::cells;
@@ -223,7 +224,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             id_cell(row.replicas.to_string()),
             match row.clients {
                 AS_NEEDED => Cell::text("as needed"),
-                clients => Cell::text(count(clients as u64)),
+                clients => Cell::setting(&SettingValue::Number(clients as f64)),
             },
             cells::marked_for(Cell::text(&row.mailbox), group),
             match settings(group).join(", ") {

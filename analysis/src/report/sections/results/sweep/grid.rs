@@ -83,7 +83,7 @@ pub(crate) fn table<'c>(context: &'c Context<'c>) -> Option<Table> {
     for row in rows {
         let ids = keys
             .iter()
-            .map(|key| Some(Cell::text(key.value(row[0])?.to_string())));
+            .map(|key| Some(Cell::setting(&key.value(row[0])?)));
         let results = column_groups.iter().map(|same_value| {
             let group = row.iter().find(|group| same_value.contains(group))?;
             let [cell, _] = cells::measurement(&group.measure(ALL, metric));
