@@ -354,7 +354,7 @@ fn a_column_of_units_that_contradicts_a_figure_is_refused() {
 #[test]
 fn warnings_name_failed_runs_and_the_worst_one() {
     let done = report("nodes,run,tps,success\n3,1,100,True\n3,2,101,False\n", &[]);
-    done.says("\"success\" says that the run failed in 1 line (line 3)");
+    done.says("although the run failed: 1 line (line 3)");
     let done = report(
         "nodes,run,tps,errors\n3,1,100,0\n3,2,101,0\n3,3,99,9%\n",
         &[],
@@ -370,7 +370,7 @@ fn errors_stand_beside_the_rate_and_beside_the_winner() {
             &format!("way,tps,{column}\nlock,400,{fine}\nretry,900,{bad}\n"),
             &[],
         );
-        done.says("Operations failed in 1 of 2 configurations");
+        done.says("failures in 1 of 2 configurations");
         done.says(&format!("retry 1 ⚠ 900 {bad}"));
         done.says("lock → retry⚠");
     }
@@ -485,6 +485,27 @@ fn printed_commands_show_the_values_of_the_report() {
 }
 
 #[test]
+fn printed_commands_keep_the_names_of_files() {
+    let dir = TempDir::new().unwrap();
+    for (name, rate) in [("run1.csv", 990), ("run2.csv", 1010), ("run3.csv", 1400)] {
+        fs::write(dir.path().join(name), format!("tps\n{rate}\n")).unwrap();
+    }
+    let arguments = ["old=run1.csv,run2.csv", "new=run3.csv", "--out=mine-report"];
+    let done = run(dir, &arguments);
+    let page = done.file("report.md");
+    let arguments = page
+        .lines()
+        .find_map(|line| line.strip_prefix("telegraft table"));
+    let shown = done.then(&format!("table {} --format csv", arguments.expect(&page)));
+    assert!(
+        shown.contains("old,1000,") && shown.contains("new,1400,"),
+        "{shown}"
+    );
+    let refused = done.then("table old=run1.csv --out run1.csv");
+    assert!(refused.contains("may be an input"), "{refused}");
+}
+
+#[test]
 fn printed_commands_survive_a_dash_and_a_column_named_like_another_metric() {
     let dir = TempDir::new().unwrap();
     let table = "clients,goodput,throughput\n2,310.4,412.3\n8,702.9,956.7\n";
@@ -579,13 +600,13 @@ fn the_cdf_of_a_log_ends_at_the_share_of_successes() {
 
 #[test]
 fn a_doubtful_reading_is_named() {
-    report("nodes,tps\n3,2000\n5,19", &[]).says("\"tps\" may be cut off");
+    report("nodes,tps\n3,2000\n5,19", &[]).says("may be cut off");
     assert!(
         !report("nodes,tps\n3,2000\n5,1900", &[])
             .text
             .contains("cut off")
     );
-    report("loss,tps\n0.5,90\n0.10,95\n", &[]).says("sorted as names");
+    report("loss,tps\n0.5,90\n0.10,95\n", &[]).says("read as names");
     let options = [
         "--each-row",
         "request",

@@ -4,6 +4,8 @@
 //! it, so all warnings, tables and plots agree. Only the steady state is a property of several
 //! trials together, so [`split_by_directory`] tests it again.
 
+use std::fmt;
+
 use telegraft_formats::results::cause::overload;
 
 use super::disturbance::{DisturbanceKind, harmful_disturbances};
@@ -12,7 +14,7 @@ use super::group::Group;
 use super::steady_state::ramps;
 use crate::input::data::Data;
 use crate::input::run::{MinorFlaw, Run};
-use crate::lists::{distinct, grouped_by};
+use crate::lists::{distinct, grouped_by, text_if};
 
 /// A reason to mark the values of a configuration. ⚠ Its text is a value in the column `flags`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, strum::Display)]
@@ -33,15 +35,19 @@ pub(crate) enum Distortion {
     /// Concerns only the highest rate of a search.
     #[strum(to_string = "too few samples for the SLO's percentile")]
     FewProbeSamples,
-    /// This and the next two concern only a user's table of runs.
-    #[strum(to_string = "over 1 % of the operations failed")]
-    HighErrorRate,
-    /// The most failed operations in a run, if their share is unknown.
-    #[strum(to_string = "operations failed (up to {0} in a run)")]
-    ErrorCount(u64),
-    /// The unit of the errors is unknown.
-    #[strum(to_string = "operations failed")]
-    Errors,
+    /// This and the next five concern only a user's table.
+    #[strum(to_string = "{0}")]
+    Errors(WorstRun),
+    #[strum(to_string = "failed runs left out")]
+    LeftOutRuns,
+    #[strum(to_string = "includes failed runs")]
+    FailedRuns,
+    #[strum(to_string = "the file's last number may be cut off")]
+    CutOff,
+    #[strum(to_string = "trials differ at least twofold")]
+    WideSpread,
+    #[strum(to_string = "a guessed split hides the tail latency")]
+    HiddenTail,
     /// This and the following ones concern only the throughput of a user's request log.
     #[strum(to_string = "counts gaps without requests")]
     IncludesGaps,
@@ -53,6 +59,60 @@ pub(crate) enum Distortion {
     UnclearTimeUnit,
     #[strum(to_string = "times may be starts or ends")]
     StartsOrEnds,
+}
+
+/// The worst cell in a user's column of errors or successes. Only the user knows what has failed,
+/// so a mark quotes the cell.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct WorstRun {
+    pub(crate) column: Excerpt<64>,
+    cell: Excerpt<24>,
+    /// Orders the cells of one column. The worst is the greatest.
+    pub(crate) rank: usize,
+}
+
+impl WorstRun {
+    pub(crate) fn new(column: &str, cell: &str, rank: usize) -> WorstRun {
+        WorstRun {
+            column: Excerpt::new(column),
+            cell: Excerpt::new(cell),
+            rank,
+        }
+    }
+}
+
+impl fmt::Display for WorstRun {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [column, cell] = [self.column.text(), self.cell.text()];
+        write!(out, "{column:?} is {cell} in the worst run")
+    }
+}
+
+/// The beginning of a text. It has a fixed size, because distortions are copied.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Excerpt<const BYTES: usize> {
+    bytes: [u8; BYTES],
+    len: usize,
+    is_whole: bool,
+}
+
+impl<const BYTES: usize> Excerpt<BYTES> {
+    fn new(text: &str) -> Self {
+        let len = text.floor_char_boundary(BYTES);
+        let mut bytes = [0; BYTES];
+        bytes[..len].copy_from_slice(&text.as_bytes()[..len]);
+        let is_whole = len == text.len();
+        Excerpt {
+            bytes,
+            len,
+            is_whole,
+        }
+    }
+
+    fn text(&self) -> String {
+        String::from_utf8_lossy(&self.bytes[..self.len]).into_owned()
+            + &text_if(!self.is_whole, "…")
+    }
 }
 
 /// A distortion, and the name of a run that causes it.

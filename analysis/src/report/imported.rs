@@ -10,6 +10,7 @@ use super::document::{Block, Document, Text};
 use super::output::summary::styled_blocks;
 use super::output::{files, markdown};
 use super::{microbench, user_table};
+use crate::input::arguments::Arguments;
 use crate::input::criterion;
 use crate::input::locate::{has_results, is_user_table, unreadable};
 use crate::{AnalysisError, io_failure};
@@ -25,17 +26,19 @@ pub struct ForeignReport {
 }
 
 impl ForeignReport {
-    /// Reads the CSV files at `paths` as one table.
+    /// Reads CSV files as one table. Each of the `words` is a path, or `NAME=FILE,FILE`.
     ///
     /// # Errors
     /// The file cannot be read, or is not an unambiguous table of runs.
-    pub fn of_tables(paths: &[PathBuf], choices: &Choices) -> Result<ForeignReport, AnalysisError> {
-        let table = user_table::read(paths, choices)?;
+    pub fn of_tables(words: &[PathBuf], choices: &Choices) -> Result<ForeignReport, AnalysisError> {
+        let arguments = Arguments::parse(words)?;
+        let paths = &arguments.paths[..];
+        let table = user_table::read(words, choices)?;
         let name = match paths {
             [only] => only.file_name().unwrap_or_default().display().to_string(),
             several => format!("{} files", several.len()),
         };
-        let files = paths.iter().map(|path| path_argument(path));
+        let files = words.iter().map(|word| path_argument(word));
         let inputs = files.chain(choices.arguments()).collect();
         ForeignReport::new(paths, user_table::compose(&table, &name, inputs))
     }

@@ -9,9 +9,10 @@ use telegraft_formats::run_table::Choices;
 
 use crate::query::{filtered, query, svg, table};
 
-const HIGH_RATE: &str = "over 1 % of the operations failed";
-const UNQUANTIFIED: &str = "operations failed";
-const COUNT: &str = "operations failed (up to 41 in a run)";
+/// Returns the mark of a configuration whose worst run has this cell.
+fn mark(column: &str, cell: &str) -> String {
+    format!("{column:?} is {cell} in the worst run")
+}
 
 /// Writes three trials each of 8, 64 and 512 clients. `outcomes` has the further cells of each
 /// configuration, separated by spaces.
@@ -73,55 +74,47 @@ fn a_swept_failure_fraction_marks_nothing() {
 fn a_share_is_marked_above_one_percent_and_a_count_without_a_total_always() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("mine.csv");
-    for (header, outcomes, reason) in [
-        ("error_rate", "0% 1% 31%", HIGH_RATE),
-        ("error_fraction", "0 0.004 0.23", UNQUANTIFIED),
-        ("error_frac", "0 0.004 0.23", UNQUANTIFIED),
-        ("failed_share", "0 0.004 0.23", UNQUANTIFIED),
-        ("failed_pct", "0 0.9 1.1", HIGH_RATE),
-        ("success_rate", "1 0.99 0.98", HIGH_RATE),
-        ("success %", "100 99 69", HIGH_RATE),
-        ("errors,requests", "0,4100 41,4100 42,4100", HIGH_RATE),
-        ("errors,# Samples", "0,900 9,1000 12,1100", HIGH_RATE),
-        ("errors,error %", "0,0 7,0.1 41,2", HIGH_RATE),
-        ("errors,requests", "0,6000 0.5,4100.5 99.5,4100", HIGH_RATE),
-        (
-            "errors,ops,requests",
-            "0,60,1000 9,60,1000 11,60,1000",
-            HIGH_RATE,
-        ),
-        ("errors,total", "0,6000 1,42000 500,42000", HIGH_RATE),
-        ("errors,success_rate", "0,100.0 1,100.0 500,98.5", HIGH_RATE),
-        ("Failures/s", "0 20.5 80.5", HIGH_RATE),
-        (
-            "http_req_failed,http_reqs",
-            "0,900 0.01,900 0.32,900",
-            HIGH_RATE,
-        ),
-        ("http_req_failed", "0 0.01 0.32", HIGH_RATE),
+    // The number is the position of the column that decides.
+    for (header, outcomes, deciding) in [
+        ("error_rate", "0% 1% 31%", 0),
+        ("error_fraction", "0 0.004 0.23", 0),
+        ("error_frac", "0 0.004 0.23", 0),
+        ("failed_share", "0 0.004 0.23", 0),
+        ("failed_pct", "0 0.9 1.1", 0),
+        ("success_rate", "1 0.99 0.98", 0),
+        ("success %", "100 99 69", 0),
+        ("errors,requests", "0,4100 41,4100 42,4100", 0),
+        ("errors,# Samples", "0,900 9,1000 12,1100", 0),
+        ("errors,error %", "0,0 7,0.1 41,2", 1),
+        ("errors,requests", "0,6000 0.5,4100.5 99.5,4100", 0),
+        ("errors,ops,requests", "0,60,1000 9,60,1000 11,60,1000", 0),
+        ("errors,total", "0,6000 1,42000 500,42000", 0),
+        ("errors,success_rate", "0,100.0 1,100.0 500,98.5", 1),
+        ("Failures/s", "0 20.5 80.5", 0),
+        ("http_req_failed,http_reqs", "0,900 0.01,900 0.32,900", 0),
+        ("http_req_failed", "0 0.01 0.32", 0),
         // These are counts, or their means over several runs.
-        ("http_req_failed,http_reqs", "0,900 1,900 1,90", HIGH_RATE),
-        (
-            "http_req_failed,http_reqs",
-            "0,900 0.5,900 9.5,900",
-            HIGH_RATE,
-        ),
-        ("errors,requests", "0,900 0.5,900 0.5,20", HIGH_RATE),
-        // These may be fractions or percentages, so no mark states a share.
-        ("error_rate", "0 0.01 0.31", UNQUANTIFIED),
-        ("error_rate", "0 0.5 31", UNQUANTIFIED),
-        ("errors", "0 0 0.31", UNQUANTIFIED),
-        ("errors", "0 0 41", COUNT),
-        ("request_timeouts", "0 0 41", COUNT),
-        ("errors,election_timeouts", "0,0 0,3 41,3", COUNT),
-        ("errors,error_pct", "0,0 0,0 41,", COUNT),
-        ("errors,requests", "0,10 0,10 41,10", COUNT),
-        ("failed_pct,dropped", "0,0 0.2,0 0.2,41", COUNT),
+        ("http_req_failed,http_reqs", "0,900 1,900 1,90", 0),
+        ("http_req_failed,http_reqs", "0,900 0.5,900 9.5,900", 0),
+        ("errors,requests", "0,900 0.5,900 0.5,20", 0),
+        ("error_rate", "0 0.01 0.31", 0),
+        ("error_rate", "0 0.5 31", 0),
+        ("errors", "0 0 0.31", 0),
+        ("errors", "0 0 41", 0),
+        ("request_timeouts", "0 0 41", 0),
+        ("errors,election_timeouts", "0,0 0,0 41,3", 0),
+        ("errors,error_pct", "0,0 0,0 41,", 0),
+        ("errors,requests", "0,10 0,10 41,10", 0),
+        ("failed_pct,dropped", "0,0 0.2,0 0.2,41", 1),
+        ("write_errors,requests", "0,100 1,100 57,100", 0),
+        ("node_failures", "0 0 2", 0),
     ] {
         write_runs(&path, header, outcomes);
+        let cells = outcomes.rsplit(' ').next().unwrap();
+        let [column, cell] = [header, cells].map(|text| text.split(',').nth(deciding).unwrap());
         for metric in ["throughput", "p99"] {
             let found = flags(&query(&path), metric);
-            assert_eq!(found, ["", "", reason], "{header}: {outcomes}");
+            assert_eq!(found, ["", "", &mark(column, cell)], "{header}: {outcomes}");
         }
         let errors = header.split(',').next().unwrap();
         let layout = TableLayout {
@@ -146,19 +139,6 @@ fn warnings(query: &Query) -> String {
 }
 
 #[test]
-fn a_count_of_other_failures_only_gets_a_warning_unless_it_is_chosen() {
-    let dir = tempfile::tempdir().unwrap();
-    let path = dir.path().join("mine.csv");
-    for name in ["election_timeouts", "node_failures"] {
-        write_runs(&path, name, "0 0 41");
-        assert_eq!(flags(&query(&path), "throughput"), ["", "", ""]);
-        assert!(warnings(&query(&path)).contains(&format!("{name:?} is 41")));
-        let chosen = with_columns(&path, &format!("errors={name}"));
-        assert_eq!(flags(&chosen, "throughput"), ["", "", COUNT]);
-    }
-}
-
-#[test]
 fn error_bars_only_get_a_warning() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [dir.path().join("mine.csv")];
@@ -173,7 +153,7 @@ fn error_bars_only_get_a_warning() {
         );
         assert!(warning.contains("may hold error bars"), "{warning}");
         let chosen = with_columns(path, &format!("errors={name}"));
-        assert_eq!(flags(&chosen, "throughput"), [UNQUANTIFIED; 3]);
+        assert_eq!(flags(&chosen, "throughput")[0], mark(name, "145.02"));
     }
     let out = dir.path().join("report");
     let report = ForeignReport::of_tables(&paths, &Choices::default()).unwrap();
@@ -181,16 +161,16 @@ fn error_bars_only_get_a_warning() {
     let effects = fs::read_to_string(out.join("tables/effects.md")).unwrap();
     assert!(!effects.contains('⚠'), "{effects}");
 
-    for (header, outcomes, reason) in [
-        ("error", "0 34.11 23.35", UNQUANTIFIED),
-        ("error", "3 7 41", COUNT),
-        ("error", "1.5% 2.5% 3.5%", HIGH_RATE),
-        ("errors", "145.02 34.11 23.35", UNQUANTIFIED),
-        ("error_rate", "0.11 0.21 0.31", UNQUANTIFIED),
+    for (header, outcomes) in [
+        ("error", "0 34.11 23.35"),
+        ("error", "3 7 41"),
+        ("error", "1.5% 2.5% 3.5%"),
+        ("errors", "145.02 34.11 23.35"),
+        ("error_rate", "0.11 0.21 0.31"),
     ] {
         write_runs(path, header, outcomes);
         let found = flags(&query(path), "throughput");
-        assert_eq!(found[2], reason, "{header}: {outcomes}");
+        assert_eq!(found[2], mark(header, outcomes.rsplit(' ').next().unwrap()));
     }
 }
 
@@ -198,22 +178,20 @@ fn error_bars_only_get_a_warning() {
 fn a_count_of_successes_is_compared_with_the_total() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("mine.csv");
-    for (header, outcomes, reason) in [
-        ("ok,requests", "50,50 80,80 90,90", ""),
-        ("ok,total", "60,60 6000,6000 100,42000", HIGH_RATE),
-        ("ok,total", "60,60 600.5,600.5 500.5,600", HIGH_RATE),
-        ("ok", "50 80 6000", ""),
-        ("ok,requests", "1,50 1,80 0,90", HIGH_RATE),
+    for (header, outcomes, is_marked) in [
+        ("ok,requests", "50,50 80,80 90,90", false),
+        ("ok,total", "60,60 6000,6000 100,42000", true),
+        ("ok,total", "60,60 600.5,600.5 500.5,600", true),
+        ("ok", "50 80 6000", false),
+        ("ok,requests", "1,50 1,80 0,90", true),
     ] {
         write_runs(&path, header, outcomes);
         let chosen = with_columns(&path, "successes=ok");
-        assert_eq!(flags(&chosen, "throughput"), ["", "", reason], "{outcomes}");
+        let flags = flags(&chosen, "throughput");
+        let found: Vec<bool> = flags.iter().map(|flag| !flag.is_empty()).collect();
+        assert_eq!(found, [false, false, is_marked], "{outcomes}");
         let messages = warnings(&chosen);
-        if reason.is_empty() {
-            assert!(!messages.contains("failed"), "{messages}");
-        } else {
-            assert!(messages.contains("failed in 1 of 3"), "{messages}");
-        }
+        assert_eq!(messages.contains("in 1 of 3"), is_marked, "{messages}");
     }
 }
 
@@ -234,7 +212,7 @@ fn errors_that_a_command_names_as_a_setting_keep_their_mark_and_warning() {
     assert!(text.contains("⚠ 7,180") && !text.contains("⚠ 2,"), "{text}");
 
     let selected = filtered(&path, "error_pct=31");
-    assert_eq!(flags(&selected, "throughput"), [HIGH_RATE]);
+    assert_eq!(flags(&selected, "throughput"), [mark("error_pct", "31")]);
     assert!(warnings(&selected).contains(warning));
 
     let series = PlotLayout {
@@ -243,7 +221,7 @@ fn errors_that_a_command_names_as_a_setting_keep_their_mark_and_warning() {
         series: vec!["error_pct".to_owned()],
         ..PlotLayout::default()
     };
-    assert!(svg(&query(&path), &series).contains(HIGH_RATE));
+    assert!(svg(&query(&path), &series).contains("is 31 in the worst run"));
 
     let injected = with_columns(&path, "label=error_pct");
     assert_eq!(flags(&injected, "throughput"), ["", "", ""]);
@@ -272,24 +250,27 @@ fn a_saved_table_or_plot_has_the_mark_and_its_reason_only_if_it_shows_that_row()
     let marked: Vec<&str> = markdown.lines().filter(|line| line.contains('⚠')).collect();
     assert_eq!(marked.len(), 2, "{markdown}");
     assert!(marked[0].contains("512") && marked[0].contains("⚠ 7,180"));
-    assert!(marked[1].contains("Over 1 % of the operations failed: 512 clients."));
+    assert!(marked[1].contains("is 31% in the worst run: 512 clients."));
     let latex = saved_table(&query(&path), TableFormat::Latex);
-    assert!(latex.contains("dagger") && latex.contains("operations failed"));
+    assert!(latex.contains("dagger") && latex.contains("in the worst run"));
     let plot = saved_plot(&query(&path));
-    assert!(plot.contains('†') && plot.contains(HIGH_RATE), "{plot}");
+    assert!(
+        plot.contains('†') && plot.contains("is 31% in the worst run"),
+        "{plot}"
+    );
 
     let clean = filtered(&path, "clients=8,64");
     for text in [
         saved_table(&clean, TableFormat::Markdown),
         saved_plot(&clean),
     ] {
-        assert!(!text.contains(['⚠', '†']) && !text.contains("failed"));
+        assert!(!text.contains(['⚠', '†']) && !text.contains("worst"));
     }
     let relative = Query {
         relative_to: Some("clients=512".parse().unwrap()),
         ..clean
     };
-    let of_baseline = format!("{HIGH_RATE} (baseline)");
+    let of_baseline = mark("error_rate", "31%") + " (baseline)";
     assert_eq!(flags(&relative, "throughput"), [&*of_baseline; 2]);
 }
 
@@ -302,7 +283,10 @@ fn a_note_gives_the_highest_count_of_the_rows_that_it_marks() {
         let selected = filtered(&path, filter);
         let markdown = saved_table(&selected, TableFormat::Markdown);
         for text in [markdown, saved_plot(&selected)] {
-            assert!(text.contains(&format!("up to {count} in a run")), "{text}");
+            assert!(
+                text.contains(&format!("is {count} in the worst run")),
+                "{text}"
+            );
         }
     }
 }
@@ -326,9 +310,9 @@ fn a_report_marks_its_table_and_its_bars() {
 
     let summary = read("tables/summary.md");
     assert!(summary.contains("⚠ 941") && !summary.contains("⚠ 900"));
-    assert!(summary.contains("up to 41 in a run"), "{summary}");
+    assert!(summary.contains("is 41 in the worst run"), "{summary}");
     assert!(!read("tables/summary.csv").contains('⚠'));
     let plot = read("plots/by-label1.svg");
-    assert!(plot.contains("† a_long_name_of_the_system_l") && plot.contains(COUNT));
+    assert!(plot.contains("† a_long_name_of_the_system_l") && plot.contains("is 41 in the"));
     assert!(!plot.contains("† a_long_name_of_the_system_a"));
 }

@@ -88,3 +88,20 @@ fn a_fault_label_names_its_series_unless_every_series_has_the_fault() {
         assert_eq!(marks, [label]);
     }
 }
+
+#[test]
+fn a_filter_on_the_trials_only_selects_them() {
+    let query = filtered(&data("well"), "workload=write-heavy replicas=1 trial=2,3");
+    let rates = |rows: &str| -> Vec<f64> {
+        let rows = super::table(&query, rows, "", "throughput");
+        let rates = rows.iter().map(|row| row["ops_per_s"].as_f64().unwrap());
+        rates.collect()
+    };
+    let [second, third] = rates("trial")[..] else {
+        panic!("each trial has a row");
+    };
+    let [both] = rates("")[..] else {
+        panic!("the trials share a row");
+    };
+    assert_near(&both.into(), f64::midpoint(second, third));
+}

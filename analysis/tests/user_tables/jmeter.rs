@@ -105,7 +105,7 @@ fn only_the_label_splits_a_log_and_elapsed_is_the_latency() {
     let dir = tempfile::tempdir().unwrap();
     let log = text(two_samplers());
     let expected = ["label=list 198", "label=post 396"];
-    for columns in ["", "latency=elapsed", "latency=elapsed,unit=ms"] {
+    for columns in ["", "unit=ms", "latency=elapsed", "latency=elapsed,unit=ms"] {
         assert_eq!(p99(dir.path(), &log, columns), expected, "{columns}");
     }
     let with_units = log.replacen('\n', &format!("\nms,ms{}\n", ",".repeat(15)), 1);
@@ -136,15 +136,8 @@ fn the_report_prints_the_default_and_names_no_guess() {
 fn the_users_columns_override_the_default() {
     let dir = tempfile::tempdir().unwrap();
     let log = text(two_samplers());
-    for columns in ["latency=Latency", "unit=ms"] {
-        let first_byte = p99(dir.path(), &log, columns);
-        assert_eq!(first_byte, ["label=list 99", "label=post 198"], "{columns}");
-    }
-    let only_unit = messages(&write_log(dir.path(), &log, "unit=ms"));
-    assert!(
-        only_unit.contains(r#""elapsed" is not used. If it is the response time, add"#),
-        "{only_unit}"
-    );
+    let first_byte = p99(dir.path(), &log, "latency=Latency");
+    assert_eq!(first_byte, ["label=list 99", "label=post 198"]);
     assert_eq!(p99(dir.path(), &log, "ignore=label"), ["392"]);
     assert_eq!(
         p99(dir.path(), &log, "ignore=label,label=threadName"),

@@ -11,6 +11,7 @@ mod schedules;
 mod sets_and_logs;
 mod stamps;
 mod throughput;
+mod trials;
 
 use std::fs;
 

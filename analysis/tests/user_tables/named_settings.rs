@@ -23,7 +23,7 @@ fn write_runs(dir: &Path, name: &str) -> PathBuf {
     lines.remove(6);
     let path = dir.join("mine.csv");
     fs::write(&path, lines.concat()).unwrap();
-    assert_eq!(table(&query(&path), "", "", "throughput").len(), 2);
+    assert!(query(&path).table(&TableLayout::default()).is_err());
     path
 }
 

@@ -155,14 +155,6 @@ fn failed_requests_stay_visible_in_a_long_log() {
 }
 
 #[test]
-fn a_repeated_trial_number_warns_with_a_fix_that_works() {
-    let table = "latency_ms,run,tps\n20,1,90\n20,2,91\n30,1,80\n30,2,81\n";
-    assert!(warnings(&default_report(table)).contains("label=\"latency_ms\""));
-    let fixed = report(&[("t.csv", table)], &"label=latency_ms".parse().unwrap()).unwrap();
-    assert_eq!([column(&fixed, "trials"), warnings(&fixed)], ["2 2", ""]);
-}
-
-#[test]
 fn an_unknown_counter_is_shown_and_splits_no_numbered_trials() {
     for pattern in 1..80_u32 {
         // The four base-3 digits of `pattern` choose the counter's value in each trial.
@@ -351,26 +343,16 @@ fn numbered_files_are_trials_although_one_is_missing() {
 }
 
 #[test]
-fn labels_in_the_order_of_versions_warn_with_a_fix_that_works() {
-    let versions = default_report("loss,tps\n0.5,90\n0.10,95\n");
-    assert!(warnings(&versions).contains("0.10 comes after 0.5"));
-    assert_eq!(
-        warnings(&default_report("loss,tps\n0.50,90\n0.10,95\n")),
-        ""
-    );
-}
-
-#[test]
 fn a_guessed_split_is_also_shown_pooled() {
-    let mut log = "system,retries,latency_ms\n".to_owned();
+    let mut log = "system,cache,latency_ms\n".to_owned();
     for (system, factor) in [("raft", 1), ("paxos", 2)] {
         for nth in 1..=400 {
-            let (retries, ms) = if nth % 40 == 0 {
-                (1, 300 + nth)
+            let (cache, ms) = if nth % 40 == 0 {
+                ("miss", 300 + nth)
             } else {
-                (0, 20)
+                ("hit", 20)
             };
-            log += &format!("{system},{retries},{}\n", factor * ms);
+            log += &format!("{system},{cache},{}\n", factor * ms);
         }
     }
     let json = report(&[("t.csv", &log)], &each_row(RowKind::Request)).unwrap();

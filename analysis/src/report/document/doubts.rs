@@ -4,7 +4,7 @@
 //! there exactly if its mark is. Programs get the plain values.
 
 use super::{Cell, Figure, Note, Table, Text, set_up_sentence};
-use crate::groups::distortion::Distortion;
+use crate::groups::distortion::{Distortion, WorstRun};
 use crate::lists::{capitalized, distinct, grouped_by, listed, text_if, up_to};
 use crate::plots::{Plot, marked_label};
 
@@ -34,17 +34,23 @@ impl From<Distortion> for Doubt {
     }
 }
 
-/// Groups the doubts that share a phrase. All disturbances do.
+/// Groups the doubts that share a phrase. All disturbances do, and so do the errors in one column.
 fn by_phrase(doubts: &[Doubt]) -> Vec<Vec<&Doubt>> {
-    grouped_by(doubts, |doubt| std::mem::discriminant(&doubt.distortion))
+    grouped_by(doubts, |doubt| {
+        let column = worst_run(doubt).map(|run| run.column);
+        (std::mem::discriminant(&doubt.distortion), column)
+    })
 }
 
 fn phrase(same_phrase: &[&Doubt]) -> String {
+    let worst_runs = same_phrase.iter().filter_map(|doubt| worst_run(doubt));
+    if let Some(worst) = worst_runs.max_by_key(|run| run.rank) {
+        return worst.to_string();
+    }
     let mut disturbances = Vec::new();
     for doubt in same_phrase {
         match (doubt.distortion, doubt.distortion.flaw()) {
             (Distortion::Disturbance(kind), _) => disturbances.push(kind.to_string()),
-            (Distortion::ErrorCount(_), _) => return highest_error_count(same_phrase).to_string(),
             (_, Some(flaw)) => return format!("includes invalid runs ({flaw})"),
             (other, None) => return other.to_string(),
         }
@@ -53,12 +59,11 @@ fn phrase(same_phrase: &[&Doubt]) -> String {
     format!("may be distorted by {disturbances}")
 }
 
-fn highest_error_count(doubts: &[&Doubt]) -> Distortion {
-    let counts = doubts.iter().map(|doubt| match doubt.distortion {
-        Distortion::ErrorCount(count) => count,
-        _ => 0,
-    });
-    Distortion::ErrorCount(counts.fold(0, u64::max))
+fn worst_run(doubt: &Doubt) -> Option<WorstRun> {
+    match doubt.distortion {
+        Distortion::Errors(run) => Some(run),
+        _ => None,
+    }
 }
 
 /// Names each reason once: `overloaded` and `may be distorted by a stall or CPU steal`.

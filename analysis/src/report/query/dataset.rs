@@ -27,6 +27,9 @@ pub(crate) trait Dataset {
     /// rare percentile.
     fn metric(&self, name: &str) -> Option<MetricInfo>;
 
+    /// Whether the rows have only the trials that a filter selects, and so lack its dimension.
+    fn has_applied(&self, filter: &Filter) -> bool;
+
     /// Names the dimension that restricts the metrics, such as `role`, if the query uses one.
     fn metrics_limited_by(&self) -> Option<&'static str> {
         None

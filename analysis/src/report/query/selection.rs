@@ -99,7 +99,9 @@ impl<'a> Selection<'a> {
             }
             selection.references = Some(References { dimension, rows });
         }
-        selection.apply(&query.filters)?;
+        let mut filters = query.filters.clone();
+        filters.retain(|filter| !dataset.has_applied(filter));
+        selection.apply(&filters)?;
         let all: Vec<&Dimension> = dimensions.iter().collect();
         if partition(&selection.rows, &all).len() < selection.rows.len() {
             return Err(QueryError::Conflict(
@@ -178,6 +180,12 @@ impl<'a> Selection<'a> {
         rows.retain(|row| position(row).is_some());
         rows.sort_by_cached_key(position);
         Ok(rows)
+    }
+
+    /// Returns the trial numbers of the selected runs.
+    pub(crate) fn trials(&self) -> Vec<u32> {
+        let runs = self.rows.iter().filter_map(|row| self.dataset.run(*row));
+        distinct(runs.map(|(run, _)| run.config().trial))
     }
 
     fn dimensions_with_values(&self) -> impl Iterator<Item = &'a Dimension> {

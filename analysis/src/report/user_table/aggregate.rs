@@ -8,7 +8,7 @@ use super::dataset::{ERRORS_PERCENT, OPS_PER_S, REQUESTS};
 use super::figures::{MetricNames, latency_names};
 use super::request_notes::TIME_ADVICE;
 use super::tables::{setting_cell, setting_column};
-use super::{notes, throughput_notes};
+use super::{marks, notes, throughput_notes};
 use crate::lists::{join_non_empty, text_if};
 use crate::report::document::text::one_line;
 use crate::report::document::{Cell, Column, Doubt, Table, TableId, Text};
@@ -71,7 +71,8 @@ pub(super) fn table(log: &RunTable, units: Units) -> Option<Table> {
             if !column.is_confidence_interval {
                 add(column, &|aggregate| {
                     let ms = log.value_of_successes(statistic, aggregate);
-                    units.cells(ms.map(without_interval)).swap_remove(nth)
+                    let cell = units.cells(ms.map(without_interval)).swap_remove(nth);
+                    cell.with_doubts(latency_doubts(log, aggregate))
                 });
             }
         }
@@ -90,6 +91,15 @@ fn throughput_cell(log: &RunTable, aggregate: &Aggregate) -> Cell {
     Cell::number(throughput.value()).with_doubts(doubts.collect())
 }
 
+pub(super) fn latency_doubts(log: &RunTable, aggregate: &Aggregate) -> Vec<Doubt> {
+    let flaws = marks::flaws(log, &aggregate.rows).into_iter();
+    let doubts = flaws.map(|distortion| Doubt {
+        distortion,
+        subject: one_line(&throughput_notes::aggregate_name(log, aggregate)),
+    });
+    doubts.collect()
+}
+
 fn statistics(log: &RunTable) -> Vec<&run_table::Column> {
     let mut found: Vec<_> = log.columns.iter().collect();
     found.retain(|column| column.basis == Basis::Computed && STATISTICS.contains(&column.meaning));
@@ -97,7 +107,7 @@ fn statistics(log: &RunTable) -> Vec<&run_table::Column> {
     found
 }
 
-fn without_interval(value: f64) -> Estimate {
+pub(super) fn without_interval(value: f64) -> Estimate {
     Estimate {
         value,
         interval: None,

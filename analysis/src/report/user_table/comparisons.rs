@@ -4,7 +4,7 @@ use telegraft_formats::run_table::{Meaning, RunTable};
 
 use super::axes::{Axis, Curve, is_numeric};
 use super::figures::{Measure, outcome_columns, phrase, setting_name};
-use super::tables;
+use super::{marks, tables};
 use crate::lists::text_if;
 use crate::report::document::text::one_line;
 use crate::report::query::View;
@@ -62,7 +62,7 @@ fn compare_along(
                 .iter()
                 .map(|setting| setting.texts[rows[0]].as_str())
                 .collect();
-            if has_errors(table, rows) {
+            if has_errors(table, rows) || !marks::of_trials(table, rows).is_empty() {
                 marked_points.push(points.len());
             }
             points.push((labels.join("/"), estimate.value));

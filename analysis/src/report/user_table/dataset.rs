@@ -7,18 +7,19 @@ use super::figures::{
     Measure, MetricNames, columns, latency_names, measures, other_measures, outcome_measures,
     phrase, plain_units, setting_name,
 };
-use super::{error_marks, notes, request_notes, throughput_notes};
+use super::{marks, notes, request_notes, throughput_notes};
 use crate::groups::distortion::Distortion;
 use crate::groups::metric::parse_percentile;
 use crate::lists::{grouped_by, join_non_empty, span, text_if};
 use crate::number::all_digits;
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
+use crate::report::query::Filter;
 use crate::report::query::dataset::{
     Annotations, Dataset, Dimension, DimensionKind, Distribution, Flag, Level, MetricInfo,
     MetricKind, Reading, Row, same_name,
 };
-use crate::report::wording::units::Units;
+use crate::report::wording::units::{MS, Units};
 use crate::stats::{Estimate, Sample};
 
 /// The metrics that count the requests of a log.
@@ -34,8 +35,8 @@ const MAXIMUM: Percentile = Percentile::per_mille(1000);
 pub(crate) struct UserDataset<'t> {
     table: &'t RunTable,
     measures: Vec<(MetricInfo, Measure<'t>)>,
-    /// One for each row.
-    error_marks: Vec<Option<Distortion>>,
+    /// The reasons to mark each row.
+    marks: Vec<Vec<Distortion>>,
 }
 
 impl<'t> UserDataset<'t> {
@@ -46,11 +47,23 @@ impl<'t> UserDataset<'t> {
             .chain(other_measures(table));
         UserDataset {
             table,
-            error_marks: error_marks::distortions(table),
+            marks: marks::distortions(table),
             measures: all
                 .map(|measure| (measure_info(&measure), measure))
                 .collect(),
         }
+    }
+
+    /// Gives latencies in ms if the output is for programs, so that their keys do not depend on
+    /// the values.
+    pub(crate) fn for_programs(mut self, is_for_programs: bool) -> Self {
+        for (info, measure) in &mut self.measures {
+            if is_for_programs && measure.column.meaning.is_latency() {
+                measure.units = Units::only(MS);
+                *info = measure_info(measure);
+            }
+        }
+        self
     }
 
     fn measure(&self, metric: &MetricInfo) -> Option<&Measure<'t>> {
@@ -102,13 +115,16 @@ impl<'t> UserDataset<'t> {
                 .map(Flag::Distorted)
                 .collect();
         }
-        // The errors are the reason for the mark, and are not distorted themselves.
         let measure = self.measure(metric);
-        if measure.is_some_and(|measure| measure.column.meaning.is_outcome()) {
-            return Vec::new();
-        }
-        let mark = self.error_marks[row];
-        mark.map(Flag::Distorted).into_iter().collect()
+        let is_outcome = measure.is_some_and(|measure| measure.column.meaning.is_outcome());
+        let applies = |mark: &Distortion| match mark {
+            // These marks concern the rates and latencies, and not the errors themselves.
+            Distortion::Errors(_) | Distortion::WideSpread => !is_outcome,
+            Distortion::HiddenTail => metric.kind == MetricKind::Latency,
+            _ => true,
+        };
+        let marks = self.marks[row].iter().copied();
+        marks.filter(applies).map(Flag::Distorted).collect()
     }
 
     fn sample(&self, row: Row, metric: &MetricInfo) -> Option<Sample> {
@@ -240,6 +256,10 @@ impl Dataset for UserDataset<'_> {
     fn dimensions(&self) -> Vec<Dimension> {
         let settings = columns(self.table, Meaning::is_setting).into_iter();
         settings.map(|column| self.dimension(column)).collect()
+    }
+
+    fn has_applied(&self, filter: &Filter) -> bool {
+        self.table.has_trial_column(&filter.setting)
     }
 
     fn metrics(&self) -> Vec<MetricInfo> {
@@ -394,7 +414,7 @@ impl Dataset for UserDataset<'_> {
         let table = self.table;
         let counts = rows.iter().map(|row| match &table.requests {
             Some(requests) => requests.rows[*row].requests as f64,
-            None => table.configurations[*row].len() as f64,
+            None => table.trials(&table.configurations[*row]) as f64,
         });
         let noun = if table.requests.is_some() {
             "Requests"

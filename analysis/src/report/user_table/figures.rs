@@ -51,7 +51,12 @@ pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
     let times = latencies
         .iter()
         .flat_map(|column| column.numbers.iter().flatten().copied());
-    let latency_units = Units::best_fit(MS, &[NS, US, MS], times, MIN_SHOWN);
+    // All latencies share a unit, because they share the axis of a plot.
+    let latency_units = if times.clone().all(|ms| ms < 1.0) {
+        Units::best_fit(MS, &[NS, US, MS], times, MIN_SHOWN)
+    } else {
+        Units::only(MS)
+    };
     let measure = |column: &'t Column| {
         let column_name = one_line(&column.name);
         let statistic = column.meaning.to_string();

@@ -4,8 +4,9 @@ mod aggregate;
 mod axes;
 mod comparisons;
 mod dataset;
-mod error_marks;
 mod figures;
+mod finding;
+mod marks;
 mod notes;
 mod plots;
 mod request_notes;
@@ -17,21 +18,23 @@ use std::path::{Path, PathBuf};
 use telegraft_formats::run_table::{Choices, RowCounts, RunTable};
 
 use crate::AnalysisError;
+use crate::groups::distortion::Distortion;
+use crate::input::arguments::Arguments;
 use crate::input::locate::unreadable;
 use crate::lists::{distinct, grouped_by, join_non_empty};
 use crate::report::document::text::shortened;
 use crate::report::document::{
-    Block, Cell, Column, ColumnKind, Document, OPEN_PLOTS, Section, Table, TableId, Text,
+    Block, Cell, Column, ColumnKind, Document, OPEN_PLOTS, Section, Table, TableId, Text, doubts,
 };
 use crate::report::output::own_files;
 use crate::report::query::View;
 use crate::report::wording::effects;
 use crate::report::wording::phrases::pluralize;
 pub(super) use dataset::UserDataset;
-use figures::{measures, varied};
+use figures::measures;
 use plots::Plots;
 
-const ERRORS_NOTE: &str = "marks a configuration in which operations failed.";
+const ERRORS_NOTE: &str = "marks a configuration with failures.";
 
 const MEANINGS_CAPTION: &str =
     "`--columns` changes this, as in `rate=NAME,label=NAME,ignore=NAME`.";
@@ -45,8 +48,20 @@ const MAX_NAMES_CHARS: usize = 200;
 /// A list of column names wraps at this width, so that their meaning fits beside it.
 const NAMES_WIDTH: usize = 38;
 
-/// Reads a user's CSV files as one table.
-pub(crate) fn read(paths: &[PathBuf], choices: &Choices) -> Result<RunTable, AnalysisError> {
+/// Reads a user's CSV files as one table. Each of the `words` is a path, or `NAME=FILE,FILE`. The
+/// NAME becomes a label of their rows.
+pub(crate) fn read(words: &[PathBuf], choices: &Choices) -> Result<RunTable, AnalysisError> {
+    let arguments = Arguments::parse(words)?;
+    let paths = &arguments.paths[..];
+    let mut choices = choices.clone();
+    for named in &arguments.named {
+        for path in &named.paths {
+            if choices.named_files.iter().any(|(file, _)| file == path) {
+                return Err(unreadable(path, "it is given twice".to_owned()).into());
+            }
+            choices.named_files.push((path.clone(), named.name.clone()));
+        }
+    }
     if let Some(path) = paths.iter().find(|path| is_pandas_summary(path)) {
         let reason =
             "this is the output of pandas' describe(). Save the raw data, with one row per run";
@@ -56,7 +71,7 @@ pub(crate) fn read(paths: &[PathBuf], choices: &Choices) -> Result<RunTable, Ana
         [only] => only.clone(),
         several => format!("the table from {} files", several.len()).into(),
     };
-    RunTable::read(paths, choices).map_err(|error| unreadable(&name, error.to_string()).into())
+    RunTable::read(paths, &choices).map_err(|error| unreadable(&name, error.to_string()).into())
 }
 
 /// Whether the rows of a table are named like those of pandas' `describe()`.
@@ -89,12 +104,16 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
         None => pluralize(table.runs(), "run"),
     };
     let mut lead = Section::new("", "");
-    lead.blocks.push(Block::Answer(Text::plain(format!(
+    lead.warnings(notes::warnings(table));
+    let effects = comparisons::compare(table, &view, &axes, &metrics);
+    let compared: Vec<_> = effects.iter().map(|row| row.comparison.clone()).collect();
+    let finding = finding::finding(table, &metrics, &compared);
+    lead.blocks.push(Block::Answer(Text::plain(finding)));
+    let size = Text::plain(format!(
         "The table has {row_count} of {}.",
         pluralize(configuration_count(table), "configuration")
-    ))));
-    lead.warnings(notes::warnings(table));
-    lead.list(notes::trial_advice(table));
+    ));
+    lead.list([vec![size], notes::trial_advice(table)].concat());
     let mut terminal_blocks = lead.blocks.clone();
     if let Some(aggregate) = &aggregate {
         terminal_blocks.extend(terminal_tables(aggregate));
@@ -110,12 +129,7 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
         }
         lead.table(results);
     }
-    add_effects(
-        table,
-        &comparisons::compare(table, &view, &axes, &metrics),
-        &mut lead,
-        &mut terminal_blocks,
-    );
+    add_effects(table, &effects, &mut lead, &mut terminal_blocks);
 
     add_remarks(table, &axes, &mut lead, &mut terminal_blocks);
     lead.figures(plots);
@@ -172,9 +186,8 @@ fn add_remarks(
     lead.blocks.extend(remarks.blocks);
 }
 
-/// Adds the table of effects. A finding is added only for error-free runs that vary one setting. A
-/// request log gets none, because its label may be an operation or an outcome and not a setting.
-/// It has no trials to test an effect, so a terminal does not show its table either.
+/// Adds the table of effects. A request log has no trials to test an effect, so a terminal does not
+/// show its table.
 fn add_effects(
     table: &RunTable,
     rows: &[comparisons::Effect],
@@ -192,10 +205,13 @@ fn add_effects(
         .configurations
         .iter()
         .any(|rows| comparisons::has_errors(table, rows));
-    if has_errors {
-        for effects in [&mut whole, &mut short] {
+    let mut other_doubts = marks::doubts(table).concat();
+    other_doubts.retain(|doubt| !matches!(doubt.distortion, Distortion::Errors(_)));
+    for effects in [&mut whole, &mut short] {
+        if has_errors {
             effects.notes.push(Text::warning(ERRORS_NOTE));
         }
+        effects.notes.extend(doubts::notes(&other_doubts));
     }
     // A terminal shows only the caption of a table.
     let mut caption = vec![format!("{}.", short.title()), short.caption.terminal()];
@@ -204,14 +220,7 @@ fn add_effects(
     if table.requests.is_none() {
         terminal_blocks.push(Block::Table(short));
     }
-
-    let allows_finding = varied(table).len() == 1 && table.requests.is_none() && !has_errors;
-    if allows_finding && let Some(finding) = effects::finding(&compared) {
-        terminal_blocks.push(Block::List(vec![Text::plain(&finding)]));
-        lead.list(vec![Text::plain(finding)]);
-    } else {
-        lead.list(vec![Text::table_reference(TableId::Effects)]);
-    }
+    lead.list(vec![Text::table_reference(TableId::Effects)]);
     lead.table(whole);
 }
 

@@ -2,12 +2,12 @@
 //! option can change.
 
 use telegraft_formats::run_table::{
-    Basis, Column, LATENCIES_APART, Line, Meaning, RATES_APART, RunTable, option,
+    Basis, Column, Flaw, Line, Meaning, RATES_APART, RunTable, option,
 };
 
 use super::axes::Axis;
 use super::figures::{columns, has_percentages, outcome_columns, phrase, varied};
-use super::{request_notes, throughput_notes};
+use super::{marks, request_notes, throughput_notes};
 use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::number::times;
 use crate::report::document::Text;
@@ -28,9 +28,7 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
         .chain(marked(outcome_warnings(table)))
         .chain(request_notes::warnings(table))
         .chain(request_log_warning(table))
-        .chain(varied(table).into_iter().filter_map(version_order_warning))
-        .chain(truncation_warning(table))
-        .chain(repeated_trials_warning(table))
+        .chain(marked(flaw_warnings(table)))
         .chain(spread_warning(table))
         .chain(line_warnings)
         .collect()
@@ -107,7 +105,7 @@ fn guessed_columns(table: &RunTable) -> impl Iterator<Item = Guess<'_>> {
                 Meaning::Trial,
             ),
             _ if table.requests.is_some() => ("a label. To pool its requests", Meaning::Ignore),
-            _ if is_one_to_n(column) || is_loop_index(column) => {
+            _ if may_number_trials(column) => {
                 ("a setting. If it numbers the trials", Meaning::Trial)
             }
             _ => ("a setting. If it is not", Meaning::Ignore),
@@ -118,6 +116,15 @@ fn guessed_columns(table: &RunTable) -> impl Iterator<Item = Guess<'_>> {
             alternative,
         }
     })
+}
+
+/// Whether the values count up, and are about equally frequent. A measured count has mostly small
+/// values.
+fn may_number_trials(column: &Column) -> bool {
+    let frequencies = column.frequencies();
+    let highest = frequencies.iter().copied().max().unwrap_or_default();
+    (is_one_to_n(column) || is_loop_index(column))
+        && frequencies.iter().all(|count| count + 1 >= highest)
 }
 
 /// Whether the values of a column count up from 0. Only 0 and 1 are more likely a switch.
@@ -183,15 +190,8 @@ fn failure_warning(table: &RunTable, column: &Column) -> Option<String> {
         .iter()
         .filter(|rows| table.has_failures(column, rows))
         .collect();
-    // The worst run has the most errors, or the fewest successes.
-    let sign = if column.meaning == Meaning::Successes {
-        -1.0
-    } else {
-        1.0
-    };
-    let runs = failed.iter().flat_map(|rows| rows.iter());
-    let runs = runs.filter_map(|at| Some((*at, sign * column.numbers[*at]?)));
-    let (worst, _) = runs.max_by(|(_, one), (_, other)| one.total_cmp(other))?;
+    let runs: Vec<usize> = failed.iter().copied().flatten().copied().collect();
+    let worst = marks::worst_row(column, &runs)?;
     let worst = format!(
         "{:?} is {}{}",
         column.name,
@@ -207,7 +207,7 @@ fn failure_warning(table: &RunTable, column: &Column) -> Option<String> {
         ));
     }
     Some(format!(
-        "Operations failed in {} of {}, so their results may mislead. In the worst run, {worst}.",
+        "There are failures in {} of {}, so their results may mislead. In the worst run, {worst}.",
         failed.len(),
         pluralize(table.configurations.len(), "configuration"),
     ))
@@ -242,88 +242,37 @@ fn request_log_warning(table: &RunTable) -> Option<Text> {
     Some(text.then(remedy))
 }
 
-/// Warns if a file of runs lacks its final line break, and its last number is far smaller than
-/// in the previous row.
-fn truncation_warning(table: &RunTable) -> Option<Text> {
-    let last = table.columns.iter().rfind(|column| !column.is_from_path)?;
-    if table.requests.is_some() || !last.meaning.is_rate_or_latency() {
-        return None;
-    }
-    let drops = |row: usize| match (last.numbers[row - 1], last.numbers[row]) {
-        (Some(above), Some(number)) => number * RATES_APART < above,
-        _ => false,
+/// Names the lines of the runs that failed or are cut off.
+fn flaw_warnings(table: &RunTable) -> Vec<String> {
+    let warning = |(flaw, text): (Flaw, &str)| {
+        let rows = (0..table.runs()).filter(|row| table.flaws[*row] == Some(flaw));
+        let lines: Vec<&Line> = rows.map(|row| &table.columns[0].lines[row]).collect();
+        (!lines.is_empty()).then(|| format!("{text}: {}.", describe_lines(&lines)))
     };
-    let row = (1..table.runs()).find(|row| last.lines[*row].lacks_line_break && drops(*row))?;
-    Some(Text::warning(format!(
-        "Line {} has no line break, so {:?} may be cut off. If so, delete the line.",
-        last.lines[row], last.name
-    )))
-}
-
-/// Warns if labels such as `0.5` and `0.10` would have another order as numbers.
-fn version_order_warning(label: &Column) -> Option<Text> {
-    if !label.has_names && !label.is_from_path {
-        return None;
-    }
-    let mut ranked: Vec<(f64, &String)> = label.ranks().into_iter().zip(&label.texts).collect();
-    ranked.retain(|(rank, text)| rank.is_finite() && text.contains(['.', ',']));
-    ranked.sort_by(|(one, _), (other, _)| one.total_cmp(other));
-    let sorted: Vec<&String> = ranked.into_iter().map(|(_, text)| text).collect();
-    let pair = sorted
-        .windows(2)
-        .find(|pair| has_greater_number(pair[0], pair[1]))?;
-    Some(Text::warning(format!(
-        "{:?} is read as versions and sorted as names, so {} comes after {}. For the order of numbers, write all with equally many decimals.",
-        label.name, pair[1], pair[0]
-    )))
-}
-
-/// Whether two labels differ only in one number, and that of the first is greater.
-fn has_greater_number(one: &str, other: &str) -> bool {
-    let number = |label: &str| {
-        let digits = label.trim_matches(|c: char| !c.is_ascii_digit());
-        digits.replace(',', ".").parse::<f64>().ok()
-    };
-    let has_same_words = one.replace(char::is_numeric, "") == other.replace(char::is_numeric, "");
-    has_same_words && number(other).is_some() && number(one) > number(other)
+    let texts = [
+        (
+            Flaw::LeftOut,
+            "Left out, because the run failed without a result",
+        ),
+        (Flaw::Failed, "Included, although the run failed"),
+        (
+            Flaw::CutOff,
+            "Read without a final line break, so the last number may be cut off",
+        ),
+    ];
+    texts.into_iter().filter_map(warning).collect()
 }
 
 fn numbers_read_as_names(table: &RunTable) -> Option<Text> {
     let mut labels = varied(table);
-    labels.retain(|column| column.has_names && version_order_warning(column).is_none());
+    labels.retain(|column| column.has_names);
     if labels.is_empty() {
         return None;
     }
     Some(Text::plain(format!(
-        "The labels in {} are sorted as names. If they are numbers, write them without extra zeros or exponents.",
+        "The labels in {} are read as names. If they are numbers, write them without extra zeros or exponents.",
         names(&labels)
     )))
-}
-
-/// Warns if a trial number repeats within a configuration, because a setting may have been missed.
-fn repeated_trials_warning(table: &RunTable) -> Option<Text> {
-    let repeated = table.repeated_trials();
-    let rows = repeated.first()?;
-    let trial = columns(table, |meaning| meaning == Meaning::Trial)[0];
-    let lines: Vec<&Line> = rows.iter().map(|row| &trial.lines[*row]).collect();
-    let text = Text::warning(format!(
-        "Trial numbers repeat within a configuration: {:?} is {:?} in {}{}. These rows are averaged as separate trials.",
-        trial.name,
-        shortened(&trial.texts[rows[0]], MAX_LIST_CHARS),
-        describe_lines(&lines),
-        settings_clause(table, rows)
-    ));
-    let is_suspect =
-        |column: &&Column| column.varies_in(&repeated) && !column.frequencies().contains(&1);
-    let suspects = table.columns.iter().filter(is_suspect);
-    let remedy = match suspects.min_by_key(|column| column.frequencies().len()) {
-        Some(column) => advice(
-            format!(" If {:?} is a setting", column.name),
-            option(Meaning::Label, &column.name),
-        ),
-        None => Text::plain(" Check for duplicate rows or a missing setting."),
-    };
-    Some(text.then(remedy))
 }
 
 /// The factor by which the trials of one configuration differ in a metric.
@@ -338,16 +287,10 @@ fn spread_warning(table: &RunTable) -> Option<Text> {
     let metrics = columns(table, Meaning::is_rate_or_latency);
     let mut wide_spreads = Vec::new();
     for &metric in &metrics {
-        let limit = if metric.meaning.is_latency() {
-            LATENCIES_APART
-        } else {
-            RATES_APART
-        };
         for rows in &table.configurations {
-            let spread = metric.spread_in(rows);
-            if spread >= limit {
+            if marks::is_wide(metric, rows) {
                 wide_spreads.push(TrialSpread {
-                    spread,
+                    spread: metric.spread_in(rows),
                     metric,
                     rows,
                 });
@@ -392,7 +335,7 @@ fn describe_lines(lines: &[impl ToString]) -> String {
     format!("{} (line {list})", pluralize(lines.len(), "line"))
 }
 
-/// Warns of runs that a column marks as failed, and of columns that mix `5%` with plain numbers.
+/// Warns of columns that mix `5%` with plain numbers.
 fn outcome_warnings(table: &RunTable) -> Vec<String> {
     if table.requests.is_some() {
         return Vec::new();
@@ -401,23 +344,11 @@ fn outcome_warnings(table: &RunTable) -> Vec<String> {
         let name = &column.name;
         let is_plain =
             |at: usize| column.numbers[at] > Some(0.0) && !column.texts[at].ends_with('%');
-        if column.has_outcomes() && has_percentages(column) && (0..table.runs()).any(is_plain) {
-            return Some(format!(
-                "{name:?} has percentages and plain numbers, which are taken as percentages."
-            ));
-        }
-        let lines: Vec<&Line> = column
-            .failed_runs()
-            .into_iter()
-            .map(|row| &column.lines[row])
-            .collect();
-        if lines.is_empty() {
-            return None;
-        }
-        let lines = describe_lines(&lines);
-        Some(format!(
-            "{name:?} says that the run failed in {lines}. The results include these runs."
-        ))
+        let is_mixed =
+            column.has_outcomes() && has_percentages(column) && (0..table.runs()).any(is_plain);
+        is_mixed.then(|| {
+            format!("{name:?} has percentages and plain numbers, which are taken as percentages.")
+        })
     };
     table.columns.iter().filter_map(warning).collect()
 }
@@ -449,24 +380,26 @@ fn skipped_line_warnings(table: &RunTable) -> Vec<String> {
     let mut needed = columns(table, |meaning| {
         meaning.is_rate_or_latency() || meaning.is_setting()
     });
-    needed.retain(|column| !lines_without_value(column).is_empty());
-    for same_gaps in grouped_by(needed, |column| lines_without_value(column)) {
+    needed.retain(|column| !lines_without_value(table, column).is_empty());
+    for same_gaps in grouped_by(needed, |column| lines_without_value(table, column)) {
         let verb = if same_gaps.len() == 1 { "has" } else { "have" };
         let remedy = " These lines count as one setting, so fill in merged cells.";
         let remedy = text_if(same_gaps[0].meaning.is_setting(), remedy);
         warnings.push(format!(
             "{} {verb} no value in {}.{remedy}",
             names(&same_gaps),
-            describe_lines(&lines_without_value(same_gaps[0]))
+            describe_lines(&lines_without_value(table, same_gaps[0]))
         ));
     }
     warnings
 }
 
-fn lines_without_value(column: &Column) -> Vec<String> {
+fn lines_without_value(table: &RunTable, column: &Column) -> Vec<String> {
     let mut lines = Vec::new();
     for (row, text) in column.texts.iter().enumerate() {
-        if text.is_empty() || column.meaning.is_rate_or_latency() && column.numbers[row].is_none() {
+        let is_missing =
+            text.is_empty() || column.meaning.is_rate_or_latency() && column.numbers[row].is_none();
+        if is_missing && table.flaws[row] != Some(Flaw::LeftOut) {
             lines.push(column.lines[row].to_string());
         }
     }

@@ -6,7 +6,7 @@ use telegraft_formats::run_table::{Meaning, RunTable};
 
 use super::axes::{Axis, is_numeric};
 use super::figures::{Measure, phrase, setting_name, varied};
-use super::{error_marks, tables};
+use super::{marks, tables};
 use crate::lists::{distinct, even_chunks, join_non_empty};
 use crate::plots::bars::{self, MAX_BARS};
 use crate::plots::sweep::DrawnEstimate;
@@ -106,7 +106,7 @@ fn named_bars(
         join_non_empty(parts, ", ")
     };
     let ranks = axis.setting.ranks();
-    let mut ordered: Vec<_> = zip(&table.configurations, error_marks::doubts(table)).collect();
+    let mut ordered: Vec<_> = zip(&table.configurations, marks::doubts(table)).collect();
     ordered.sort_by(|(one, _), (other, _)| ranks[one[0]].total_cmp(&ranks[other[0]]));
     let mut plots = Vec::new();
     let mut plotted = vec![(&measures[0], "")];

@@ -5,7 +5,7 @@ use telegraft_formats::run_table::{
     Basis, Column, Meaning, Pooled, Requests, RowCounts, RunTable, StatusConflict, option,
 };
 
-use super::figures::{columns, measures};
+use super::figures::{columns, latency_names};
 use super::notes::{MAX_LIST_CHARS, advice, names, quoted_list, settings_clause};
 use super::throughput_notes;
 use crate::lists::{join_non_empty, text_if};
@@ -13,9 +13,6 @@ use crate::number::{Number, all_digits};
 use crate::report::document::Text;
 use crate::report::document::text::shortened;
 use crate::report::wording::phrases::pluralize;
-
-/// A split hides the tail if a pooled percentile exceeds that of every part by this factor.
-const HIDDEN_TAIL_FACTOR: f64 = 1.1;
 
 const OUTCOME_OPTIONS: &str =
     " To change this, use `--columns` with `errors=NAME`, `successes=NAME` or `label=NAME`.";
@@ -229,34 +226,24 @@ pub(super) fn pooled_labels<'t>(log: &'t RunTable, pooled: &Pooled) -> Vec<&'t C
 fn hidden_tail_warning(log: &RunTable) -> Option<Text> {
     let pooled = log.pooled()?;
     let labels = pooled_labels(log, &pooled);
-    for measure in measures(log) {
-        let split = measure.column;
-        let mut columns = pooled.table.columns.iter();
-        let whole =
-            columns.find(|column| column.name == split.name && column.meaning == split.meaning)?;
-        for (row, parts) in pooled.parts.iter().enumerate() {
-            if let Some(highest) = split.numbers_in(parts).into_iter().reduce(f64::max)
-                && let Some(ms) = whole.numbers[row]
-                && ms > highest * HIDDEN_TAIL_FACTOR
-            {
-                let text = Text::warning(format!(
-                    "The split by {} hides the tail: the pooled {} is {} ms{}.",
-                    names(&labels),
-                    measure.name,
-                    Number::sig3(ms),
-                    settings_clause(&pooled.table, &[row])
-                ));
-                let options = labels
-                    .iter()
-                    .map(|label| option(Meaning::Ignore, &label.name));
-                return Some(text.then(advice(
-                    " To pool the requests".to_owned(),
-                    join_non_empty(options, " "),
-                )));
-            }
-        }
-    }
-    None
+    let tails = pooled.hidden_tails(log);
+    let tail = tails.first()?;
+    let percentile = &log.columns[tail.position];
+    let statistic = percentile.meaning.to_string();
+    let text = Text::warning(format!(
+        "The split by {} hides the tail: the pooled {} is {} ms{}.",
+        names(&labels),
+        latency_names(&percentile.series, &statistic, "").name,
+        Number::sig3(tail.ms),
+        settings_clause(&pooled.table, &[tail.row])
+    ));
+    let options = labels
+        .iter()
+        .map(|label| option(Meaning::Ignore, &label.name));
+    Some(text.then(advice(
+        " To pool the requests".to_owned(),
+        join_non_empty(options, " "),
+    )))
 }
 
 /// Warns if the latency of a log may be read from the wrong column.

@@ -10,7 +10,7 @@ use super::dataset::{REQUESTS, WITHOUT_LATENCY};
 use super::figures::{
     Measure, columns, measures, other_measures, outcome_cell, outcome_measures, setting_name,
 };
-use super::{UserDataset, error_marks, notes, request_notes};
+use super::{UserDataset, marks, notes, request_notes};
 use crate::lists::text_if;
 use crate::number::mean;
 use crate::report::document::{Cell, Column, Doubt, Table, TableId, Text};
@@ -153,7 +153,7 @@ impl<'t> Builder<'t> {
             view,
             table,
             metrics: Vec::new(),
-            doubts: error_marks::doubts(source),
+            doubts: marks::doubts(source),
         };
         for setting in columns(source, Meaning::is_setting) {
             builder.add(setting_column(setting), |rows| {
@@ -172,8 +172,9 @@ impl<'t> Builder<'t> {
 
     fn add_counts(&mut self) {
         let Some(requests) = &self.source.requests else {
+            let source = self.source;
             return self.add(Column::number("trials", "trials", ""), |rows| {
-                Cell::count(rows.len() as u64)
+                Cell::count(source.trials(rows) as u64)
             });
         };
         self.add(Column::number(REQUESTS, "requests", ""), |rows| {
@@ -227,6 +228,15 @@ impl<'t> Builder<'t> {
     }
 
     fn finish(mut self) -> Table {
+        // A row without a run has only dashes, which carry no doubts. So its count has them.
+        if let Some(position) = self.table.position("trials") {
+            for (at, rows) in self.source.configurations.iter().enumerate() {
+                if self.source.trials(rows) == 0 {
+                    let count = &mut self.table.rows[at][position];
+                    *count = count.clone().with_doubts(self.doubts[at].clone());
+                }
+            }
+        }
         self.table.command = command(self.view, self.metrics);
         self.table.without_empty_columns()
     }

@@ -120,14 +120,15 @@ impl Units {
     /// Returns the cells for [`Self::columns`].
     pub(crate) fn cells(self, estimate: Option<Estimate>) -> Vec<Cell> {
         let mut row = cells::estimate(estimate.map(|stored| self.estimate(stored))).to_vec();
-        // A narrow interval gets the digits that tell its ends apart.
-        if let Cell::Interval(low, high) = &mut row[1] {
+        // A narrow interval gets the digits that tell its ends apart, and so does its value.
+        if let [Cell::Number(value), Cell::Interval(low, high)] = &mut row[..] {
             while low.value < high.value
                 && low.rounded() == high.rounded()
                 && low.decimals < MAX_DECIMALS
             {
                 low.decimals += 1;
                 high.decimals += 1;
+                value.decimals += 1;
             }
         }
         if self.shown != self.stored {

@@ -3,7 +3,7 @@
 use super::choices::Choices;
 use super::column::Column;
 use super::error::Refusal;
-use super::files::{Line, Skipped, Source};
+use super::files::{Line, Skipped, Source, is_total};
 use super::long_form;
 use super::names::{Meaning, unit};
 
@@ -51,6 +51,9 @@ pub(super) fn read(
     choices: &Choices,
 ) -> Result<Cells, Refusal> {
     let mut cells = Cells::new(sources, columns);
+    let in_files = cells.columns.iter().filter(|column| !column.is_from_path);
+    let header: Vec<String> = in_files.map(|column| column.name.clone()).collect();
+    let value_position = long_form::value_column(&header, choices);
     let mut rows = 0;
     let mut bytes = 0;
     for source in sources {
@@ -67,19 +70,7 @@ pub(super) fn read(
             rows += 1;
             check_size(cells.columns.len(), rows)
         })?;
-        let is_total = |cell: &String| {
-            FINAL_TOTALS
-                .iter()
-                .any(|word| word.eq_ignore_ascii_case(cell))
-        };
-        let ends_with_total = |column: &Column| {
-            let in_file = &column.texts[first_row..rows];
-            let first_total = in_file.iter().position(is_total);
-            in_file.len() > 1
-                && first_total == Some(in_file.len() - 1)
-                && choices.explicit_meaning(&column.name) != Some(Meaning::Label)
-        };
-        if cells.columns.iter().any(ends_with_total) {
+        while ends_with_total(&cells.columns, first_row, value_position.is_some(), choices) {
             rows -= 1;
             cells
                 .skipped
@@ -91,14 +82,45 @@ pub(super) fn read(
             }
         }
     }
-    let in_files = cells.columns.iter().filter(|column| !column.is_from_path);
-    let header: Vec<String> = in_files.map(|column| column.name.clone()).collect();
-    match long_form::value_column(&header, choices) {
+    match value_position {
         Some(_) if rows == 0 => return Err(Refusal::NoRows),
         Some(value) => cells.columns = long_form::pivot(cells.columns, value, choices)?,
         None => {}
     }
     Ok(cells)
+}
+
+/// Whether the last row of the file that begins at `first_row` sums up the others: it alone has a
+/// word for a total. A spreadsheet may have summed the trial numbers too, so it is a run only if its
+/// number starts or continues them.
+fn ends_with_total(
+    columns: &[Column],
+    first_row: usize,
+    is_long_form: bool,
+    choices: &Choices,
+) -> bool {
+    let names_total = |column: &Column| {
+        let Some((last, earlier)) = column.texts[first_row..].split_last() else {
+            return false;
+        };
+        let is_final_total = |word: &&str| word.eq_ignore_ascii_case(last);
+        (FINAL_TOTALS.iter().any(is_final_total) || is_total(last, is_long_form))
+            && !column.is_from_path
+            && !earlier.is_empty()
+            && !earlier.contains(last)
+            && choices.explicit_meaning(&column.name) != Some(Meaning::Label)
+    };
+    let numbers_run = |column: &Column| {
+        let number = |text: &String| text.parse::<u64>().ok();
+        let [first, .., last] = &column.texts[first_row..] else {
+            return false;
+        };
+        let next = number(&column.texts[column.texts.len() - 2]).and_then(|n| n.checked_add(1));
+        choices.meaning(&column.name) == Some(Meaning::Trial)
+            && number(last).is_some()
+            && (last == first || number(last) == next)
+    };
+    columns.iter().any(names_total) && !columns.iter().any(numbers_run)
 }
 
 pub(super) fn check_size(columns: usize, rows: usize) -> Result<(), Refusal> {

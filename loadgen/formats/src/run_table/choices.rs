@@ -1,6 +1,6 @@
 //! The options `--columns`, `--each-row` and `--decimal`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use super::error::{Refusal, TableError};
@@ -36,12 +36,15 @@ pub struct Choices {
     pub each_row: Option<RowKind>,
     /// The decimal mark. Without it, the numbers of each file must reveal it.
     pub decimal: Option<char>,
-    /// The setting and the value of each `--where`. They select the metric of a log with several.
+    /// The setting and the value of each `--where`. They select trials, and the metric of a log
+    /// with several.
     pub filters: Vec<(String, String)>,
-    /// The settings that a table or plot names. A file name or any column may have them.
+    /// The settings that the layout of a table or plot names. A file name or any column may have them.
     pub settings: Vec<String>,
     /// The x axis of a plot, if a metric would do. Otherwise it is among the `settings`.
     pub x_axis: Option<String>,
+    /// The NAME of each file that was given as `NAME=FILE`.
+    pub named_files: Vec<(PathBuf, String)>,
 }
 
 impl FromStr for Choices {
@@ -138,12 +141,19 @@ impl Choices {
 
     /// Returns the names that a table or plot may use as settings.
     pub(super) fn setting_names(&self) -> impl Iterator<Item = &String> {
-        self.settings.iter().chain(&self.x_axis)
+        let filtered = self.filters.iter().map(|(setting, _)| setting);
+        self.settings.iter().chain(&self.x_axis).chain(filtered)
     }
 
     /// Whether a table or plot uses a column of a log as a setting.
     pub(super) fn names_setting(&self, column: &str) -> bool {
         self.setting_names().any(|name| answers_to(column, name))
+    }
+
+    /// Whether the layout of a table or plot shows each value of a column.
+    pub(super) fn shows(&self, column: &str) -> bool {
+        let mut shown = self.settings.iter().chain(&self.x_axis);
+        shown.any(|name| answers_to(column, name))
     }
 
     /// Whether the user has said that no column has this meaning.

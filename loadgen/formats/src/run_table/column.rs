@@ -117,7 +117,7 @@ impl Column {
     }
 
     /// Returns a sort key for each row of a setting. Words have equal keys, and so keep their
-    /// order.
+    /// order. So do labels that would have one order as versions, and another as numbers.
     pub fn ranks(&self) -> Vec<f64> {
         let amounts = self
             .texts
@@ -141,6 +141,9 @@ impl Column {
                 .iter()
                 .map(|number| number.unwrap_or(f64::INFINITY))
                 .collect();
+        }
+        if spelling::has_two_orders(&self.texts) {
+            return vec![f64::INFINITY; self.texts.len()];
         }
         let keys: Vec<_> = self
             .texts

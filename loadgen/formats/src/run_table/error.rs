@@ -7,6 +7,7 @@ use strum::VariantNames as _;
 use super::choices::option;
 use super::files::Line;
 use super::names::{Meaning, Unit};
+use super::trials::{RepeatedTrials, UnclearColumns};
 use crate::csv_reader::Cause;
 use crate::workload::trace::start_times::StartError;
 
@@ -131,6 +132,14 @@ pub(super) enum Refusal {
     TimeSeries(String),
     #[error("no row has a throughput or a latency. {EXPECTED_FORMAT}")]
     NoRows,
+    #[error("no run has a result: each has failed, or is not selected")]
+    NoResult,
+    #[error("{0}")]
+    Unclear(UnclearColumns),
+    #[error("{0}")]
+    RepeatedTrials(RepeatedTrials),
+    #[error("--where selects the trial {1:?}, but column {0:?} has no such trial")]
+    NoTrial(String, String),
     #[error(
         "it has more than {0} {1}. If each row is one request, add --each-row request. Otherwise, {EXPECTED_FORMAT}"
     )]

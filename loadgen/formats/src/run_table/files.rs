@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use super::cells::{UNNAMED, begins_number, check_size, is_number, is_time};
 use super::choices::{Choices, RowKind};
-use super::column::Column;
+use super::column::{Basis, Column};
 use super::error::Refusal;
 use super::names::{Meaning, Words};
 use super::{jmeter, long_form, paths};
@@ -174,7 +174,8 @@ pub(super) fn open<'a>(
                 .any(|column| paths::answers_to(&column.name, name))
         })
         .collect();
-    let from_paths = paths::read(paths, &wanted);
+    let mut from_paths = paths::read(paths, &wanted);
+    paths::add_names(&mut from_paths, paths, &choices.named_files);
     for (at, source) in sources.iter_mut().enumerate() {
         let in_files = (0..columns.len()).map(|column| {
             let index = source.positions.iter().position(|other| *other == column);
@@ -186,11 +187,17 @@ pub(super) fn open<'a>(
         source.origins = in_files.chain(in_path).collect();
     }
     for paths::PathColumn { mut name, .. } in from_paths {
+        let basis = if name == paths::NAME_COLUMN && !choices.named_files.is_empty() {
+            Basis::Chosen
+        } else {
+            Basis::ByName
+        };
         while position_of(&columns, &name).is_some() {
             name.insert_str(0, PATH_PREFIX);
         }
         columns.push(Column {
             is_from_path: true,
+            basis,
             ..Column::new(name)
         });
     }
@@ -401,6 +408,8 @@ struct RemarkFinder<'s> {
     total_positions: Vec<usize>,
     /// The positions of the rates and latencies.
     metric_positions: Vec<usize>,
+    /// The positions of the trial numbers. A row with such a number is a run.
+    trial_positions: Vec<usize>,
     /// The positions of JMeter's times. Empty for other files.
     time_positions: Vec<usize>,
     /// The position of JMeter's start. A row with a number there is a request.
@@ -415,6 +424,7 @@ impl<'s> RemarkFinder<'s> {
             is_long_form: long_form::value_column(header, source.choices).is_some(),
             total_positions: Vec::new(),
             metric_positions: Vec::new(),
+            trial_positions: Vec::new(),
             time_positions: Vec::new(),
             start_position: None,
         };
@@ -424,6 +434,9 @@ impl<'s> RemarkFinder<'s> {
             }
             if names_metric(name, source.choices) {
                 finder.metric_positions.push(position);
+            }
+            if source.choices.meaning(name) == Some(Meaning::Trial) {
+                finder.trial_positions.push(position);
             }
             if source.choices.is_for_jmeter && jmeter::is_time(name) {
                 finder.time_positions.push(position);
@@ -460,19 +473,16 @@ impl<'s> RemarkFinder<'s> {
         let has_digit = |at: &usize| row.cell(*at).contains(char::is_numeric);
         let lacks_times =
             !self.time_positions.is_empty() && !self.time_positions.iter().any(has_digit);
-        is_header
-            || is_comment
-            || lacks_times
-            || is_relative
-            || self
-                .total_positions
-                .iter()
-                .any(|at| is_total(row.cell(*at), self.is_long_form))
+        let is_trial_number = |at: &usize| row.cell(*at).parse::<u64>().is_ok();
+        let names_total = |at: &usize| is_total(row.cell(*at), self.is_long_form);
+        let is_total = self.total_positions.iter().any(names_total)
+            && !self.trial_positions.iter().any(is_trial_number);
+        is_header || is_comment || lacks_times || is_relative || is_total
     }
 }
 
 /// Whether a cell marks a row of totals. In a `metric,value` table, `mean` is a metric instead.
-fn is_total(cell: &str, is_long_form: bool) -> bool {
+pub(super) fn is_total(cell: &str, is_long_form: bool) -> bool {
     // These two tests are cheap, and nearly all cells fail one.
     if cell.bytes().any(|byte| byte.is_ascii_digit()) {
         return false;

@@ -148,7 +148,7 @@ pub(super) fn with_defaults(chosen: &Choices, columns: &[Column]) -> Choices {
     {
         choices.add_default(Meaning::Time, &start.name);
     }
-    if !names_any(Meaning::is_latency) && chosen.unit.is_none() {
+    if !names_any(Meaning::is_latency) {
         choices.add_default(Meaning::Latency, ELAPSED);
     }
     choices.add_default(Meaning::Label, LABEL);
@@ -185,7 +185,12 @@ pub(super) fn assign_labels(
             continue;
         }
         match column.meaning {
-            Meaning::Latency if is_default => defaults.push(format!("latency={name},unit=ms")),
+            Meaning::Latency if is_default => {
+                defaults.push(format!("latency={name}"));
+                if choices.unit == Some(Unit::Ms) {
+                    defaults.push("unit=ms".to_owned());
+                }
+            }
             Meaning::Successes if is_default => {
                 defaults.push(format!("successes={name}"));
                 // Like any outcome that the user has not named, it is a label only if needed.

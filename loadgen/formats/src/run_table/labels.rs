@@ -68,7 +68,7 @@ fn is_trial_number(column: &Column) -> bool {
 
 /// Whether trial numbers start again in each configuration: at most two thirds are distinct.
 /// Other numbers may count the runs of all configurations.
-fn is_restarting_trial_number(column: &Column) -> bool {
+pub(super) fn is_restarting_trial_number(column: &Column) -> bool {
     is_trial_number(column) && 3 * column.frequencies().len() <= 2 * column.texts.len()
 }
 
@@ -307,6 +307,7 @@ fn may_be_setting(column: &Column) -> bool {
         && !is_percentage(&column.name)
         && has_setting_values(column, has_words)
         && !words.is_incidental(has_words)
+        && !column.names_failed_runs()
 }
 
 /// Returns the columns that may be settings, the most likely first.
@@ -406,7 +407,7 @@ fn is_composed_of_others(column: &Column, columns: &[Column]) -> bool {
 }
 
 /// Whether the numbers look chosen by an experimenter rather than measured.
-fn looks_chosen(column: &Column) -> bool {
+pub(super) fn looks_chosen(column: &Column) -> bool {
     let is_short = |number: &f64| number.fract() == 0.0 || digits(*number).len() <= 3;
     is_round(column)
         || all_values_repeat(column)

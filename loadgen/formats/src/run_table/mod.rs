@@ -18,6 +18,8 @@
 //! | `names.rs`, `choices.rs` | what names usually mean, and what `--columns` says |
 //! | `meanings.rs`, `labels.rs` | the meaning of each column: by its name, and then by its cells |
 //! | `named_settings.rs` | the columns of runs that a command uses as settings |
+//! | `trials.rs` | refuses runs that may not be trials of one configuration |
+//! | `flaws.rs` | runs that failed or are cut off |
 //! | `run_errors.rs` | the failed operations of runs |
 //! | `error.rs` | errors |
 
@@ -29,6 +31,7 @@ mod decimal;
 mod error;
 mod failures;
 mod files;
+mod flaws;
 mod gaps;
 mod jmeter;
 mod k6;
@@ -57,6 +60,7 @@ mod status_conflicts;
 mod survey;
 mod throughput;
 mod timeline;
+mod trials;
 
 use std::iter::zip;
 use std::path::PathBuf;
@@ -71,13 +75,16 @@ pub use error::TableError;
 pub use failures::{Failures, RowCounts};
 use files::Source;
 pub use files::{Line, Skipped};
+pub use flaws::Flaw;
 pub use gaps::MIN_REQUESTS;
 pub use labels::{LATENCIES_APART, RATES_APART};
 pub use latencies::Latencies;
 use metric_rows::MetricRows;
+use named_settings::TrialFilter;
 use names::Words;
 pub use names::{Meaning, Unit};
-pub use pooling::Pooled;
+use paths::answers_to;
+pub use pooling::{HiddenTail, Pooled};
 pub use requests::Requests;
 pub use run_errors::RunErrors;
 pub use status_conflicts::{ConflictCounts, StatusConflict};
@@ -100,6 +107,8 @@ pub struct RunTable {
     pub columns: Vec<Column>,
     /// The indexes of the rows of each configuration.
     pub configurations: Vec<Vec<usize>>,
+    /// One for each row.
+    pub flaws: Vec<Option<Flaw>>,
     /// The lines without data.
     pub skipped: Skipped,
     /// Present if the files are request logs. The table then has one row per configuration.
@@ -116,22 +125,15 @@ impl RunTable {
     pub fn read(paths: &[PathBuf], choices: &Choices) -> Result<RunTable, TableError> {
         let (sources, columns) = files::open(paths, choices)?;
         let is_jmeter_log = jmeter::is_log(&sources, &columns, choices);
-        let table = match choices.each_row {
+        Ok(match choices.each_row {
             None | Some(RowKind::Request) if is_jmeter_log => {
                 let choices = jmeter::with_defaults(choices, &columns);
                 let (sources, columns) = files::open(paths, &choices)?;
                 requests::read(&sources, &columns, &choices)?
             }
             Some(RowKind::Request) => requests::read(&sources, &columns, choices)?,
-            _ => {
-                let table = read_trials(&sources, columns.clone(), choices)?;
-                match named_settings::with_labels(choices, &table.columns) {
-                    Some(labelled) => read_trials(&sources, columns, &labelled)?,
-                    None => table,
-                }
-            }
-        };
-        Ok(table)
+            _ => read_clear_trials(&sources, &columns, choices)?,
+        })
     }
 
     fn new(
@@ -172,6 +174,7 @@ impl RunTable {
             return Err(Refusal::TooLong(line.clone(), MAX_LABEL_CHARS));
         }
         Ok(RunTable {
+            flaws: vec![None; columns[0].texts.len()],
             columns,
             configurations,
             skipped,
@@ -185,23 +188,29 @@ impl RunTable {
         let mut rows = pick(&self.configurations, configurations).concat();
         rows.sort_unstable();
         rows.dedup();
+        self.select_rows(&rows)
+    }
+
+    /// Returns the table with only these rows, which are in ascending order.
+    fn select_rows(&self, rows: &[usize]) -> RunTable {
         let columns: Vec<Column> = self
             .columns
             .iter()
-            .map(|column| column.select(&rows))
+            .map(|column| column.select(rows))
             .collect();
         RunTable {
             configurations: groups_by(&columns, Meaning::is_setting),
             columns,
+            flaws: pick(&self.flaws, rows),
             skipped: self.skipped.clone(),
             requests: self.requests.clone().map(|requests| Requests {
-                rows: pick(&requests.rows, &rows),
-                throughputs: pick(&requests.throughputs, &rows),
+                rows: pick(&requests.rows, rows),
+                throughputs: pick(&requests.throughputs, rows),
                 aggregates: None,
                 conflicts: requests
                     .conflicts
                     .iter()
-                    .filter_map(|conflict| conflict.select(&rows))
+                    .filter_map(|conflict| conflict.select(rows))
                     .collect(),
                 ..requests
             }),
@@ -209,19 +218,17 @@ impl RunTable {
         }
     }
 
-    /// Returns the rows that have the same settings and the same trial number, in groups of
-    /// several.
-    pub fn repeated_trials(&self) -> Vec<Vec<usize>> {
-        let is_numbered = self
-            .columns
-            .iter()
-            .any(|column| column.meaning == Meaning::Trial && !column.is_from_path);
-        if !is_numbered {
-            return Vec::new();
-        }
-        let mut runs = groups_by(&self.columns, Meaning::identifies_run);
-        runs.retain(|rows| rows.len() > 1);
-        runs
+    /// Whether `name` is that of a column of trial numbers. The table has only the trials that
+    /// `--where` selects in such a column.
+    pub fn has_trial_column(&self, name: &str) -> bool {
+        let mut columns = self.columns.iter();
+        columns.any(|column| column.meaning == Meaning::Trial && answers_to(&column.name, name))
+    }
+
+    /// Counts the runs among `rows` that are not left out.
+    pub fn trials(&self, rows: &[usize]) -> usize {
+        let is_used = |row: &&usize| self.flaws[**row] != Some(Flaw::LeftOut);
+        rows.iter().filter(is_used).count()
     }
 
     /// Returns the number of runs.
@@ -238,15 +245,54 @@ fn pick<T: Clone>(items: &[T], positions: &[usize]) -> Vec<T> {
         .collect()
 }
 
+/// Reads runs with the settings that the command names, and keeps the trials that it selects.
+fn read_clear_trials(
+    sources: &[Source<'_>],
+    columns: &[Column],
+    choices: &Choices,
+) -> Result<RunTable, Refusal> {
+    let mut table = read_trials(sources, columns, choices)?;
+    let labelled = named_settings::with_labels(choices, &table.columns);
+    if let Some(labelled) = &labelled {
+        table = read_trials(sources, columns, labelled)?;
+    }
+    trials::refuse_repeated(&table)?;
+    if let Some(mut unclear) = trials::unclear_columns(&table) {
+        // Once a column is ignored, another may take its place. The advice must cover that one too.
+        let mut ignoring = labelled.unwrap_or_else(|| choices.clone());
+        let mut names = unclear.names.clone();
+        while !names.is_empty() && unclear.further_names.len() < labels::MAX_SETTINGS {
+            for name in &names {
+                ignoring.add_default(Meaning::Ignore, name);
+            }
+            let next = trials::unclear_columns(&read_trials(sources, columns, &ignoring)?);
+            names = next.map(|next| next.names).unwrap_or_default();
+            unclear.further_names.extend_from_slice(&names);
+        }
+        return Err(Refusal::Unclear(unclear));
+    }
+    let is_trial = |column: &Column| column.meaning == Meaning::Trial;
+    let mut rows: Vec<usize> = (0..table.runs()).collect();
+    for filter in TrialFilter::all(choices, &table.columns, is_trial) {
+        let column = &table.columns[filter.position];
+        filter.check(column)?;
+        rows.retain(|row| filter.matches(&column.texts[*row]));
+    }
+    if table.trials(&rows) == 0 {
+        return Err(Refusal::NoResult);
+    }
+    Ok(table.select_rows(&rows))
+}
+
 fn read_trials(
     sources: &[Source<'_>],
-    columns: Vec<Column>,
+    columns: &[Column],
     choices: &Choices,
 ) -> Result<RunTable, Refusal> {
     if !choices.is_free(Meaning::Time) && !choices.leaves_out(Meaning::Time) {
         return Err(Refusal::TimeOfTrials);
     }
-    let mut cells = cells::read(sources, columns, choices)?;
+    let mut cells = cells::read(sources, columns.to_vec(), choices)?;
     if let Err(refusal) = meanings::assign(&mut cells, choices) {
         return Err(match (refusal, MetricRows::find(&cells.columns, choices)) {
             (Refusal::Transposed(_) | Refusal::NoMetric(_), Some(rows))
@@ -281,6 +327,7 @@ fn read_trials(
     }
     labels::find_load(&mut columns);
     let mut table = RunTable::new(columns, cells.skipped, None)?;
+    table.flaws = flaws::find(&mut table.columns);
     table.may_be_requests = choices.each_row.is_none() && resembles_request_log(&table, choices);
     Ok(table)
 }

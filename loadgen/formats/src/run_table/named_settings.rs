@@ -1,7 +1,10 @@
 //! Makes a label of each column that a command uses as a setting of runs, as in `--series quorum`.
+//! `--where` on a column of trial numbers only selects rows.
 
 use super::choices::Choices;
-use super::column::{Basis, Column};
+use super::column::{Basis, Column, groups};
+use super::error::Refusal;
+use super::labels::{is_restarting_trial_number, looks_chosen};
 use super::names::Meaning;
 use super::paths::answers_to;
 use crate::csv_reader::normal_name;
@@ -11,10 +14,14 @@ use crate::csv_reader::normal_name;
 pub(super) fn with_labels(choices: &Choices, columns: &[Column]) -> Option<Choices> {
     let x_axis = choices.x_axis.iter().filter(|name| {
         let mut all = columns.iter();
-        !all.any(|column| answers_to(&column.name, name) && may_be_metric(column))
+        !all.any(|column| answers_to(&column.name, name) && is_metric(column, columns))
+    });
+    let filtered = choices.filters.iter().map(|(name, _)| name).filter(|name| {
+        let mut all = columns.iter();
+        !all.any(|column| answers_to(&column.name, name) && column.meaning == Meaning::Trial)
     });
     let mut labels = Vec::new();
-    for name in choices.settings.iter().chain(x_axis) {
+    for name in choices.settings.iter().chain(x_axis).chain(filtered) {
         let mut named: Vec<&Column> = columns.iter().collect();
         named.retain(|column| answers_to(&column.name, name) || has_meaning(column, name));
         let setting = named.iter().find(|column| column.meaning.is_setting());
@@ -41,8 +48,19 @@ fn has_meaning(column: &Column, name: &str) -> bool {
         && column.meaning.to_string() == normal_name(name)
 }
 
-fn may_be_metric(column: &Column) -> bool {
-    column.meaning.is_measurement() || column.is_other_metric() || column.words().is_metric_name()
+/// Whether a column on the x axis is a metric. An unknown one is a setting instead, if the plot would
+/// average values that an experimenter may have chosen.
+fn is_metric(column: &Column, columns: &[Column]) -> bool {
+    if column.meaning.is_rate_or_latency() || column.words().is_metric_name() {
+        return true;
+    }
+    let keys = columns
+        .iter()
+        .filter(|key| key.meaning.is_setting() || is_restarting_trial_number(key));
+    let tells_runs_apart = column.varies_in(&groups(column.texts.len(), keys));
+    let may_be_setting =
+        tells_runs_apart && can_be_label(column) && (column.is_whole() || looks_chosen(column));
+    (column.meaning.is_outcome() || column.is_other_metric()) && !may_be_setting
 }
 
 /// Errors can be a label, because `failures` may count injected faults. They still mark their runs.
@@ -52,4 +70,54 @@ fn can_be_label(column: &Column) -> bool {
         Meaning::Label | Meaning::Trial | Meaning::Ignore | Meaning::Errors
     );
     has_weak_meaning && column.basis != Basis::Chosen
+}
+
+/// A `--where` on a column of trial numbers.
+pub(super) struct TrialFilter {
+    pub(super) position: usize,
+    trials: Vec<String>,
+}
+
+impl TrialFilter {
+    /// Returns the filters on the columns of trial numbers that the layout does not show.
+    pub(super) fn all(
+        choices: &Choices,
+        columns: &[Column],
+        is_trial: impl Fn(&Column) -> bool,
+    ) -> Vec<TrialFilter> {
+        let filter = |(name, values): &(String, String)| {
+            let position = columns.iter().position(|column| {
+                answers_to(&column.name, name) && is_trial(column) && !choices.shows(&column.name)
+            })?;
+            let trials = values.split(',').map(|trial| trial.trim().to_owned());
+            Some(TrialFilter {
+                position,
+                trials: trials.collect(),
+            })
+        };
+        choices.filters.iter().filter_map(filter).collect()
+    }
+
+    pub(super) fn has_only_numbers(&self) -> bool {
+        self.trials.iter().all(|trial| trial.parse::<u64>().is_ok())
+    }
+
+    pub(super) fn matches(&self, cell: &str) -> bool {
+        self.trials.iter().any(|trial| is_same_trial(trial, cell))
+    }
+
+    /// Refuses a trial that the column lacks.
+    pub(super) fn check(&self, column: &Column) -> Result<(), Refusal> {
+        let exists = |trial: &String| column.texts.iter().any(|cell| is_same_trial(trial, cell));
+        match self.trials.iter().find(|trial| !exists(trial)) {
+            Some(trial) => Err(Refusal::NoTrial(column.name.clone(), trial.clone())),
+            None => Ok(()),
+        }
+    }
+}
+
+/// `2` selects `02` and `2.0` too.
+fn is_same_trial(one: &str, other: &str) -> bool {
+    let number = |text: &str| text.trim_end_matches(".0").parse::<u64>().ok();
+    one == other || number(one).is_some_and(|one| Some(one) == number(other))
 }

@@ -231,20 +231,6 @@ impl Words {
         is_operation && self.unit().is_none()
     }
 
-    /// Whether a name of errors has no subject other than operations, as `node_failures` has.
-    pub(super) fn is_about_operations(&self) -> bool {
-        let neutral = "request count total sum http per";
-        let lists = [
-            ERROR_COUNTS,
-            FAILURE_WORDS,
-            OPERATIONS,
-            NUMBER_OF,
-            MEANS,
-            neutral,
-        ];
-        self.without(&lists).is_empty()
-    }
-
     /// Whether the name is that of a share, such as `error_rate`, and not of a count or a flag.
     pub(super) fn is_share(&self) -> bool {
         self.has(RATIO_WORDS) || self.is_failure_share()

@@ -85,6 +85,15 @@ impl Column {
             .filter(|row| notation.read(&self.texts[*row]) == Outcome::Failed)
             .collect()
     }
+
+    /// Whether the column is named like an outcome, and says that a run failed. It is no setting.
+    pub(super) fn names_failed_runs(&self) -> bool {
+        self.has_text() && self.words().has(OUTCOME_NAMES) && !self.failed_runs().is_empty()
+    }
+}
+
+pub(super) fn is_truth_value(cell: &str) -> bool {
+    is_word_or_initial("true yes false no", &cell.to_lowercase())
 }
 
 fn is_word_or_initial(words: &str, text: &str) -> bool {

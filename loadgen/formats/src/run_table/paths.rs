@@ -13,6 +13,9 @@ use crate::settings::Setting;
 /// The name of the column for the parts of a path that are not named numbers.
 const FILE_COLUMN: &str = "file";
 
+/// The name of the column for the NAME of `NAME=FILE`.
+pub(super) const NAME_COLUMN: &str = "experiment";
+
 /// A column that is derived from the paths.
 pub(super) struct PathColumn {
     pub(super) name: String,
@@ -49,6 +52,29 @@ pub(super) fn read(paths: &[PathBuf], wanted: &[&str]) -> Vec<PathColumn> {
     } else {
         claimed
     }
+}
+
+/// Adds the column of the files' NAMEs, if any has one. Another file is named after its path. The
+/// NAMEs replace the column `file` if that tells no further files apart.
+pub(super) fn add_names(
+    columns: &mut Vec<PathColumn>,
+    paths: &[PathBuf],
+    named_files: &[(PathBuf, String)],
+) {
+    if named_files.is_empty() {
+        return;
+    }
+    let name = |path: &PathBuf| match named_files.iter().find(|(file, _)| file == path) {
+        Some((_, name)) => name.clone(),
+        None => path.with_extension("").display().to_string(),
+    };
+    let names: Vec<String> = paths.iter().map(name).collect();
+    let name_count = names.iter().collect::<HashSet<_>>().len();
+    columns.retain(|column| {
+        let pairs: HashSet<_> = names.iter().zip(&column.values).collect();
+        !column.name.starts_with(FILE_COLUMN) || pairs.len() > name_count
+    });
+    columns.insert(0, PathColumn::new(NAME_COLUMN, names));
 }
 
 fn has(columns: &[PathColumn], wanted: &str) -> bool {

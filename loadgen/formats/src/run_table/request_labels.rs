@@ -91,8 +91,16 @@ pub(super) fn find(
 /// Makes a label of each pooled column that the command names, as in `--rows URL`.
 fn label_named_columns(columns: &mut [Column], outcomes: &[OutcomeColumn], choices: &Choices) {
     for (at, column) in columns.iter_mut().enumerate() {
-        let is_pooled = matches!(column.meaning, Meaning::Ignore | Meaning::Trial);
-        if is_pooled && column.basis != Basis::Chosen && choices.names_setting(&column.name) {
+        let is_named = match column.meaning {
+            Meaning::Ignore => choices.names_setting(&column.name),
+            // `--where` has already selected the trials that have numbers.
+            Meaning::Trial if column.texts.iter().all(|text| is_number(text)) => {
+                choices.shows(&column.name)
+            }
+            Meaning::Trial => choices.names_setting(&column.name),
+            _ => false,
+        };
+        if is_named && column.basis != Basis::Chosen {
             column.meaning = Meaning::Label;
             column.basis = if outcomes.iter().any(|outcome| outcome.position == at) {
                 Basis::Outcome

@@ -198,7 +198,9 @@ pub(super) fn read(
         doubtful_label,
         unterminated: survey.unterminated,
     };
-    RunTable::new(columns, survey.cells.skipped, Some(requests))
+    let mut log = RunTable::new(columns, survey.cells.skipped, Some(requests))?;
+    pooling::check_hidden_tails(&mut log, &survey.tallies, choices)?;
+    Ok(log)
 }
 
 impl Grouping {

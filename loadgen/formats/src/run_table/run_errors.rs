@@ -8,15 +8,11 @@ use crate::csv_reader::normal_name;
 /// What a column of errors or successes says about the trials of one configuration.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum RunErrors {
-    /// The share of failed operations, in percent.
+    /// The share of failed operations, in percent. An error rate without a unit is read as a
+    /// fraction, unless the column has a value above 1.
     Percent(f64),
-    /// The same for an error rate without a unit. It is read as a fraction, unless the column has a
-    /// value above 1.
-    GuessedPercent(f64),
-    /// The most failed operations in one trial. The table has no total.
-    Count(u64),
-    /// The highest value of a column that has neither shares nor counts.
-    Other(f64),
+    /// The highest value in one trial, if the share is unknown.
+    Amount(f64),
 }
 
 impl Column {
@@ -82,8 +78,6 @@ impl RunTable {
         } else {
             1.0
         };
-        let has_other_subject =
-            !states_share && !outcome.is_chosen_outcome() && !words.is_about_operations();
         if outcome.meaning == Meaning::Successes {
             // Counts that are averaged over trials have fractions.
             let has_counts = outcome.is_whole() && exceeds(1.0) || exceeds(100.0);
@@ -95,21 +89,18 @@ impl RunTable {
         } else if states_percent {
             Scale::Percent
         } else if outcome.is_k6_fraction() {
-            Scale::Fraction
-        } else if has_other_subject || outcome.may_have_error_bars() {
+            Scale::Rate { full: 1.0 }
+        } else if outcome.may_have_error_bars() {
             Scale::Unusable
         } else if words.has_per_second("per") {
             let rate = self.only_column(|column| column.meaning == Meaning::Rate);
-            rate.map_or(Scale::Other, Scale::PerSecond)
+            rate.map_or(Scale::Other, Scale::PartOf)
         } else if states_share {
             Scale::Rate { full }
         } else if words.has("per") {
             Scale::Other
         } else {
-            Scale::Count {
-                total: self.total(),
-                is_whole: outcome.is_whole(),
-            }
+            self.total().map_or(Scale::Other, Scale::PartOf)
         }
     }
 
@@ -141,22 +132,15 @@ enum Scale<'t> {
     /// Successful operations, with the column of all operations.
     SuccessCount(&'t Column),
     Percent,
-    /// An error rate from 0 to 1.
-    Fraction,
     /// An error rate without a unit.
     Rate {
         full: f64,
     },
-    /// Errors per second, with the throughput.
-    PerSecond(&'t Column),
-    /// Failed operations, with the column of all operations if the table has one.
-    Count {
-        total: Option<&'t Column>,
-        is_whole: bool,
-    },
+    /// Failed operations with the column of all operations, or errors per second with the
+    /// throughput.
+    PartOf(&'t Column),
     Other,
-    /// Successes without a total, error bars, or failures of something else, such as
-    /// `election_timeouts`.
+    /// Successes without a total, or error bars.
     Unusable,
 }
 
@@ -172,15 +156,9 @@ impl Scale<'_> {
                 RunErrors::Percent(100.0 - percent_of(outcome, total, rows)?)
             }
             Scale::Percent => RunErrors::Percent(mean),
-            Scale::Fraction => RunErrors::Percent(100.0 * mean),
-            Scale::Rate { full } => RunErrors::GuessedPercent(100.0 * mean / full),
-            Scale::PerSecond(rate) => share(rate).unwrap_or(RunErrors::Other(highest)),
-            Scale::Count { total, is_whole } => match total.and_then(share) {
-                Some(share) => share,
-                None if is_whole => RunErrors::Count(highest as u64),
-                None => RunErrors::Other(highest),
-            },
-            Scale::Other => RunErrors::Other(highest),
+            Scale::Rate { full } => RunErrors::Percent(100.0 * mean / full),
+            Scale::PartOf(total) => share(total).unwrap_or(RunErrors::Amount(highest)),
+            Scale::Other => RunErrors::Amount(highest),
             Scale::Unusable => return None,
         })
     }

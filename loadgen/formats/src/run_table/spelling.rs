@@ -52,6 +52,25 @@ fn has_zero_beside_shorter_decimals(labels: &[&str], mark: char) -> bool {
     fractions.any(|fraction| fraction.ends_with('0') && fraction.len() > shortest)
 }
 
+/// Whether labels such as `0.5` and `0.10` have one order as versions, and another as numbers.
+pub(super) fn has_two_orders(labels: &[String]) -> bool {
+    let mut decimals: Vec<&String> = labels.iter().collect();
+    decimals.retain(|label| label.contains(['.', ',']));
+    decimals.sort_by_cached_key(|label| natural_key(label));
+    let mut pairs = decimals.windows(2);
+    pairs.any(|pair| has_greater_number(pair[0], pair[1]))
+}
+
+/// Whether two labels differ only in one number, and that of the first is greater.
+fn has_greater_number(one: &str, other: &str) -> bool {
+    let number = |label: &str| {
+        let digits = label.trim_matches(|c: char| !c.is_ascii_digit());
+        digits.replace(',', ".").parse::<f64>().ok()
+    };
+    let has_same_words = one.replace(char::is_numeric, "") == other.replace(char::is_numeric, "");
+    has_same_words && number(other).is_some() && number(one) > number(other)
+}
+
 /// Returns a sort key in which runs of digits compare by their value: `3.9` is before `3.10`.
 pub(super) fn natural_key(label: &str) -> Vec<(usize, &[u8])> {
     let mut key = Vec::new();

@@ -10,6 +10,7 @@ use super::decimal::MarkEvidence;
 use super::error::Refusal;
 use super::files::{Line, Row, Skipped, Source};
 use super::metric_rows::SelectedMetric;
+use super::named_settings::TrialFilter;
 use super::names::Meaning;
 use super::{MAX_CONFIGURATIONS, MAX_TRIALS, jmeter};
 use crate::workload::trace::start_times::StartTimes;
@@ -24,6 +25,7 @@ pub(super) struct Survey {
     pub(super) files: Vec<SurveyedFile>,
     /// The metric whose rows are requests; `None` if all rows are.
     pub(super) metric: Option<SelectedMetric>,
+    pub(super) trial_filters: Vec<TrialFilter>,
     /// Last lines that end with a latency and without a line break.
     pub(super) unterminated: Vec<Line>,
 }
@@ -57,11 +59,21 @@ impl Survey {
         let latencies: Vec<usize> = (0..columns.len())
             .filter(|at| choices.meaning(&columns[*at].name) == Some(Meaning::Latency))
             .collect();
+        let is_trial = |column: &Column| choices.meaning(&column.name) == Some(Meaning::Trial);
+        let mut trial_filters = TrialFilter::all(choices, columns, is_trial);
+        // A column `run` may hold names instead.
+        trial_filters.retain(|filter| {
+            filter.has_only_numbers()
+                || choices
+                    .explicit_meaning(&columns[filter.position].name)
+                    .is_some()
+        });
         let mut survey = Survey {
             cells: Cells::new(sources, columns.to_vec()),
             tallies: vec![ValueCounts::default(); columns.len()],
             files: Vec::new(),
             metric,
+            trial_filters,
             unterminated: Vec::new(),
         };
         let limits: Vec<usize> = (0..columns.len())
@@ -114,6 +126,9 @@ impl Survey {
             }
             survey.files.push(file);
         }
+        for filter in &survey.trial_filters {
+            filter.check(&survey.cells.columns[filter.position])?;
+        }
         if survey.files.iter().all(|file| file.last_line == 0) {
             return Err(Refusal::NoRows);
         }
@@ -122,9 +137,9 @@ impl Survey {
     }
 
     pub(super) fn is_selected(&self, row: &Row<'_>) -> bool {
-        self.metric
-            .as_ref()
-            .is_none_or(|metric| row.cell(metric.position) == metric.name)
+        let mut filters = self.trial_filters.iter();
+        filters.all(|filter| filter.matches(row.cell(filter.position)))
+            && (self.metric.as_ref()).is_none_or(|metric| row.cell(metric.position) == metric.name)
     }
 }
 

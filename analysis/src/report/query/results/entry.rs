@@ -71,6 +71,11 @@ impl Split {
         }
     }
 
+    pub(crate) fn without_trials(mut self) -> Split {
+        self.by_trial = false;
+        self
+    }
+
     pub(crate) fn over_time(mut self) -> Split {
         self.is_over_time = true;
         self

@@ -10,6 +10,8 @@ use entry::Entry;
 pub(crate) use entry::Split;
 use telegraft_formats::settings::Setting;
 
+use super::Filter;
+use super::dataset::same_name;
 use super::dataset::{Annotations, Dataset, Dimension, Distribution, MetricInfo, Reading, Row};
 use crate::groups::differences::are_comparable;
 use crate::groups::distortion::Distortion;
@@ -30,7 +32,7 @@ use crate::stats::Estimate;
 pub(crate) const OP: &str = "op";
 pub(super) const DIRECTORY: &str = "directory";
 const ROLE: &str = "role";
-pub(super) const TRIAL: &str = "trial";
+pub(crate) const TRIAL: &str = "trial";
 
 /// The metric of a search.
 pub(crate) const MAX_RATE: &str = "max-rate";
@@ -60,6 +62,20 @@ impl<'a> Results<'a> {
         }
     }
 
+    /// Keeps only the runs with these trial numbers. A search has no trials.
+    pub(crate) fn only_trials(mut self, trials: &[u32]) -> Self {
+        self.entries.retain_mut(|entry| {
+            let mut runs = entry.group.runs.clone();
+            runs.retain(|run| entry.search.is_none() && trials.contains(&run.config().trial));
+            let is_selected = !runs.is_empty();
+            if is_selected {
+                entry.group = entry.group.part(runs).into();
+            }
+            is_selected
+        });
+        self
+    }
+
     pub(crate) fn with_review(mut self, review: Review) -> Self {
         self.review = Some(review);
         self
@@ -84,6 +100,10 @@ impl Dataset for Results<'_> {
 
     fn dimensions(&self) -> Vec<Dimension> {
         self.all_dimensions()
+    }
+
+    fn has_applied(&self, filter: &Filter) -> bool {
+        !self.split.by_trial && same_name(&filter.setting, TRIAL)
     }
 
     fn metrics(&self) -> Vec<MetricInfo> {

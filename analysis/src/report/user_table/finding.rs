@@ -1,0 +1,128 @@
+//! The sentences with which the report of a user's table begins.
+
+use std::iter::zip;
+
+use telegraft_formats::run_table::{Aggregate, Meaning, RunTable};
+
+use super::aggregate::{latency_doubts, without_interval};
+use super::figures::{Measure, phrase, varied};
+use super::{marks, throughput_notes};
+use crate::lists::{capitalized, grouped_by, join_non_empty, text_if};
+use crate::report::document::text::one_line;
+use crate::report::document::{Cell, MARK};
+use crate::report::wording::effects::{self, Comparison};
+use crate::stats::Estimate;
+
+/// The most settings whose effect has a sentence. The table of effects has all.
+const MAX_EFFECTS: usize = 3;
+
+/// The value of one configuration.
+struct Point {
+    /// Its settings. Empty if none varies.
+    subject: String,
+    estimate: Option<Estimate>,
+    is_marked: bool,
+}
+
+/// Gives the largest effect of each setting, or else the values of the main metrics. A request log has no trials to test an effect.
+pub(super) fn finding(
+    table: &RunTable,
+    measures: &[Measure<'_>],
+    comparisons: &[Comparison],
+) -> String {
+    if table.requests.is_none() {
+        let by_setting = grouped_by(comparisons.iter().cloned(), |row| row.curve.setting.clone());
+        let effects = by_setting.iter().filter_map(|rows| effect(rows));
+        let effects: Vec<String> = effects.take(MAX_EFFECTS).collect();
+        if !effects.is_empty() {
+            return effects.join(" ");
+        }
+    }
+    let find = |meaning| {
+        let mut all = measures.iter();
+        all.find(|measure| measure.column.meaning == meaning)
+    };
+    let main = match table.requests {
+        Some(_) => find(Meaning::P50).unwrap_or(&measures[0]),
+        None => &measures[0],
+    };
+    let mut sentences = vec![values(main, &points(table, main))];
+    // A range without some configurations could lack the slowest.
+    if let Some(tail) = find(Meaning::P99).filter(|tail| tail.name != main.name) {
+        let points = points(table, tail);
+        if points.iter().all(|point| point.estimate.is_some()) {
+            sentences.push(values(tail, &points));
+        }
+    }
+    sentences.join(" ")
+}
+
+/// Returns `None` if the largest effect has a marked value, because failures can look fast.
+fn effect(of_setting: &[Comparison]) -> Option<String> {
+    let (largest, _) = effects::largest(of_setting)?;
+    let marked = &largest.curve.marked_points;
+    if marked.contains(&largest.from) || marked.contains(&largest.to) {
+        return None;
+    }
+    effects::finding(of_setting)
+}
+
+fn points(table: &RunTable, measure: &Measure<'_>) -> Vec<Point> {
+    let log = table.requests.as_ref();
+    if let Some(aggregates) = log.and_then(|log| log.aggregates.as_ref()) {
+        let point = |aggregate: &Aggregate| Point {
+            subject: throughput_notes::aggregate_name(table, aggregate),
+            estimate: (table.value_of_successes(measure.column, aggregate)).map(without_interval),
+            is_marked: !latency_doubts(table, aggregate).is_empty(),
+        };
+        let configurations = aggregates.iter().filter(|row| row.all_samplers.is_none());
+        return configurations.map(point).collect();
+    }
+    let settings = varied(table);
+    zip(&table.configurations, marks::distortions(table))
+        .filter(|(rows, _)| !log.is_some_and(|log| log.rows[rows[0]].all_failed()))
+        .map(|(rows, marks)| Point {
+            subject: phrase(&settings, rows),
+            estimate: measure.estimate(rows),
+            is_marked: !marks.is_empty(),
+        })
+        .collect()
+}
+
+/// For example `Throughput ranges from 2,110 ops/s (8 clients) to 8,050 ops/s (64 clients).`
+fn values(measure: &Measure<'_>, points: &[Point]) -> String {
+    let value = |point: &Point| point.estimate.map_or(f64::NAN, |estimate| estimate.value);
+    let mut known: Vec<&Point> = points.iter().collect();
+    known.retain(|point| point.estimate.is_some());
+    known.sort_by(|one, other| value(one).total_cmp(&value(other)));
+    let name = match measure.column.meaning {
+        Meaning::Rate if measure.column.series.is_empty() => capitalized(&measure.name),
+        Meaning::Rate | Meaning::Latency => format!("The {}", measure.name),
+        _ => format!("The {} latency", measure.name),
+    };
+    match known[..] {
+        [] => format!("{name} is unknown, because no request succeeded."),
+        [only] => format!("{name} is {}.", quoted(measure, only, true)),
+        [lowest, .., highest] => format!(
+            "{name} ranges from {} to {}.",
+            quoted(measure, lowest, false),
+            quoted(measure, highest, false)
+        ),
+    }
+}
+
+fn quoted(measure: &Measure<'_>, point: &Point, with_interval: bool) -> String {
+    let cells = measure.units.cells(point.estimate);
+    let interval = text_if(
+        with_interval && cells[1] != Cell::Unknown,
+        format!("95 % CI {}", cells[1].shown()),
+    );
+    let remarks = join_non_empty([one_line(&point.subject), interval], "; ");
+    let words = [
+        text_if(point.is_marked, MARK),
+        cells[0].shown(),
+        measure.units.symbol().to_owned(),
+        text_if(!remarks.is_empty(), format!("({remarks})")),
+    ];
+    join_non_empty(words, " ")
+}
