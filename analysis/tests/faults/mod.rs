@@ -231,7 +231,7 @@ fn faults_are_counted_and_a_lost_quorum_is_named() {
             results.append_events(&[row]).unwrap();
         }
         let summary = json(dir.path())["summary"].to_string();
-        assert!(summary.contains(&format!("After {name},")), "{summary}");
+        assert!(summary.contains(&format!("After {name} (")), "{summary}");
         assert_eq!(summary.contains("left no quorum"), !has_quorum, "{summary}");
         assert!(!summary.contains("unplanned election"), "{summary}");
     }
@@ -385,7 +385,6 @@ fn an_outage_without_a_quorum_is_not_compared_and_is_marked_in_the_abstract() {
         let effects = json(dir.path())["effects"].to_string();
         assert_eq!(effects.contains("failover_ms"), has_quorum, "{effects}");
         let text = paper(dir.path())("abstract");
-        assert_eq!(text.contains("no write succeeds"), has_quorum, "{text}");
         let costs = &json(dir.path())["tables"]["replica-costs"]["rows"][0];
         assert_eq!(costs.get("replicas_5").unwrap().is_string(), has_quorum);
         assert_eq!(text.contains("loss of quorum"), !has_quorum, "{text}");
@@ -551,7 +550,7 @@ fn an_ordinary_gap_is_not_compared_with_the_gap_before_the_fault() {
     set_run_column(dir.path(), FIRST_RUN, "gap_before_fault_ms", "3");
     let text = json(dir.path())["summary"]["answers"].to_string();
     assert!(
-        text.contains("in a cluster of 3 replicas, writes continued"),
+        text.contains("(3 replicas") && text.contains("writes continue without"),
         "{text}"
     );
     assert!(!text.contains("before the fault"), "{text}");

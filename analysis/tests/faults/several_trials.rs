@@ -80,16 +80,20 @@ fn the_finding_on_several_faults_says_that_each_trial_counts_with_its_longest_ou
 }
 
 #[test]
-fn a_range_of_means_is_called_so_and_the_paper_cites_outages() {
+fn means_have_the_range_of_their_trials_and_the_paper_cites_outages() {
     let sizes: [Configuration; 2] = [
         (System::Telegraft, 3, &[700, 800, 960]),
         (System::Telegraft, 5, &[880, 900, 920]),
     ];
     let dir = results("failover", "kill", &sizes);
-    let expected = "the mean write outage was between 820 ms (3 replicas) and 900 ms (5 replicas). \
-        Single trials had 700 to 960 ms.";
     let page = page(&dir);
-    assert!(page.contains(expected), "{page}");
+    for expected in [
+        "the write outage is 820 ms (95 % CI",
+        "with 3 replicas and 900 ms (95 % CI",
+        "Single trials had 700 to 960 ms.",
+    ] {
+        assert!(page.contains(expected), "{page}");
+    }
     let generated = paper(dir.path());
     assert!(generated("replicas-answer").contains("outage"));
     for floats in ["replicas-table", "replicas-figure"].map(generated) {

@@ -32,7 +32,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_eigh
         directory,
         "machine with",
         "over loopback",
-        "no write succeeds for",
+        "the write outage is",
         "fault injection. Under faults, no acknowledged message was lost",
     ] {
         assert!(generated("abstract").contains(expected), "{expected}");

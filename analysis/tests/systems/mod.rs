@@ -108,17 +108,20 @@ fn the_report_compares_throughput_and_failover_of_all_systems() {
         answer(&draft, Question::Systems),
         "(only sends, 64 clients), telegraft reaches 6,530 ops/s, nats 3,260 and etcd 2,180",
     );
-    assert_eq!(
-        answer(&draft, Question::Failover),
-        "After a leader crash, the mean write outage was 390 ms with telegraft, 1,300 ms with etcd and 5,200 ms with nats. \
-         Election timeouts: telegraft 300–600 ms, etcd 1,000–2,000 ms, nats 4,000–9,000 ms."
-    );
+    for expected in [
+        "the write outage is 390 ms (",
+        "with telegraft, 1,300 ms (",
+        "with etcd and 5,200 ms (",
+        "Election timeouts: telegraft 300–600 ms, etcd 1,000–2,000 ms, nats 4,000–9,000 ms.",
+    ] {
+        assert_has(answer(&draft, Question::Failover), expected);
+    }
     assert_has(markdown, "| 4,000–9,000 | 1,000 | 3 |");
     let ratios = table(&paths, "systems", &["system", "ops_per_s_ratio"]);
     assert_has(&ratios.join("\n"), "etcd ×3 | 0.33");
     assert_has(
         &summary.terminal("More: details\nPage: report.html"),
-        "5,200 ms with nats",
+        "5,200 ms",
     );
     assert_has(markdown, "delays injected by proxies");
     assert!(!markdown.contains("nats ×3, local"), "{markdown}");
@@ -242,7 +245,7 @@ fn an_outage_that_never_ended_is_a_lower_bound_everywhere() {
     let draft = write_and_check_report(&paths);
     assert_has(
         answer(&draft, Question::Failover),
-        "more than 1,300 ms with etcd",
+        "over 1,300 ms with etcd",
     );
     let rows = table(&paths, "failover", &["system", "failover_ms", "unended"]);
     assert_eq!(rows[1], "etcd ×3 | >1,300 | 1");

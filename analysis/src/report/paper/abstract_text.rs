@@ -220,7 +220,7 @@ fn faults_and_overload(context: &Context<'_>) -> Vec<Statement> {
         .as_ref()
         .map(|conclusion| conclusion.lesson.clone());
     present([
-        outage(context),
+        failover::main_finding(context).map(|finding| Statement::from_finding(&finding)),
         concluding("the consensus actor", verdicts, actor_design),
     ])
 }
@@ -302,19 +302,5 @@ fn before_and_after(versions: &Versions<'_, '_>) -> Option<Statement> {
         ]),
         causes: Vec::new(),
         has_caveats: !versions.caveats().is_empty(),
-    })
-}
-
-fn outage(context: &Context<'_>) -> Option<Statement> {
-    let quoted = &failover::main_groups(context)?[..1];
-    let sentences = present([
-        failover::outage_for_abstract(context),
-        failover::lost_quorum_for_abstract(context),
-    ]);
-    (!sentences.is_empty()).then(|| Statement {
-        topic: "the write outage".to_owned(),
-        sentences,
-        causes: Marks::new(context, quoted, &[]).causes(),
-        has_caveats: false,
     })
 }

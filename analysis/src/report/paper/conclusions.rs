@@ -501,7 +501,11 @@ fn outage_conclusion(context: &Context<'_>) -> Option<Conclusion> {
         failover::scenario(context, group)
     );
     let outage = failover::answer(context);
-    Conclusion::new(context, &[group], lesson, [outage, stress_outage])
+    // The finding has the marks.
+    Some(Conclusion {
+        caveats: caveats::sentences(context, &[group]),
+        ..Conclusion::new(context, &[], lesson, [outage, stress_outage])?
+    })
 }
 
 /// Returns the words for the step from the smallest cluster to the largest, and its effect.

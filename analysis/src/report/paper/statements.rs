@@ -2,6 +2,7 @@
 //! disturbances.
 
 use crate::lists::{distinct, grouped_by, listed, uncapitalized};
+use crate::report::sections::finding::Finding;
 
 /// One result of an abstract.
 pub(super) struct Statement {
@@ -13,6 +14,17 @@ pub(super) struct Statement {
     pub(super) causes: Vec<String>,
     /// Whether the evaluation states a caveat on it.
     pub(super) has_caveats: bool,
+}
+
+impl Statement {
+    pub(super) fn from_finding(finding: &Finding) -> Self {
+        Statement {
+            topic: finding.topic(),
+            sentences: finding.standalone(&[]),
+            causes: finding.marks.causes(),
+            has_caveats: false,
+        }
+    }
 }
 
 /// Returns the sentences of `some` statements that no other one among `all` has.

@@ -17,7 +17,7 @@ mod readings;
 mod sentence;
 
 pub(crate) use marks::Marks;
-pub(crate) use readings::{common_faults, of_metrics, recovery};
+pub(crate) use readings::{after_faults, common_faults, of_metrics, recovery};
 pub(crate) use sentence::{Form, paragraph, paragraph_in};
 use telegraft_formats::settings::Setting;
 
@@ -57,13 +57,26 @@ pub(crate) struct Finding {
     pub(crate) marks: Marks,
 }
 
-/// What the short forms say of the set-up. The full form stands beside the whole set-up.
+/// What a finding says of its set-up. Each part may be empty.
 #[derive(Default)]
 pub(super) struct Qualifiers {
-    /// The part without which the sentence would mislead. May be empty.
+    /// For the full form, which usually stands beside the whole set-up.
+    in_full: String,
+    /// The part without which a short form would mislead.
     needed: String,
-    /// All that the sentence does not name. It tells the finding from a similar one.
+    /// All that the sentence does not name. It tells a short form from a similar one.
     whole: String,
+}
+
+impl Qualifiers {
+    /// For a finding on a part of a suite, whose set-up is not that of the part.
+    pub(super) fn of_part(all: &[String], needed: &[String]) -> Self {
+        Qualifiers {
+            in_full: all.join(", "),
+            needed: needed.join(", "),
+            whole: all.join(", "),
+        }
+    }
 }
 
 pub(super) enum Content {
@@ -276,6 +289,7 @@ pub(super) fn qualifiers(
     }
     let description = Description::new(context, quoted, &Scope::of_keys(shown.clone()));
     Qualifiers {
+        in_full: String::new(),
         needed: description.qualifiers(&shown, metrics.contains(&Metric::AchievedPerS)),
         whole: description.short_besides(&shown),
     }

@@ -10,7 +10,7 @@ use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::input::run::Run;
-use crate::lists::span;
+use crate::lists::{span, text_if};
 use crate::number::sig3;
 use crate::report::sections::results::{failover, sweep};
 use crate::report::wording::context::Context;
@@ -19,6 +19,9 @@ use crate::report::wording::phrases;
 const SEVERAL_FAULTS: &str = "A trial with several faults counts with its longest time.";
 
 const EXTREMES: &str = "These are the lowest and the highest values; the tables have all.";
+
+/// Tells a configuration from the others of a finding.
+type Label<'l> = &'l dyn Fn(&Group<'_>) -> String;
 
 /// The values that a sentence gives.
 struct Selection<'c, 'a> {
@@ -33,8 +36,23 @@ struct Selection<'c, 'a> {
 pub(crate) fn recovery(context: &Context<'_>) -> Option<Finding> {
     let mut groups = measured_groups(context);
     groups.retain(|group| group.has_faults());
+    // Beside its control, a configuration needs no other name than its faults.
+    let needs_no_label = groups.len() == 1
+        && common_faults(&groups).is_some()
+        && Key::varying(&sweep::groups(context)) == [Key::Of(Setting::Fault)];
+    let label = |group: &Group<'_>| text_if(!needs_no_label, names::label(context, group));
     let metrics = [Metric::Outage, Metric::CatchUp, Metric::JoinTime];
-    let selection = Selection::new(context, &groups, &metrics)?;
+    after_faults(context, &groups, &metrics, &label)
+}
+
+/// Gives these metrics of some configurations with faults.
+pub(crate) fn after_faults(
+    context: &Context<'_>,
+    groups: &[&Group<'_>],
+    metrics: &[Metric],
+    label: Label<'_>,
+) -> Option<Finding> {
+    let selection = Selection::new(groups, metrics, label)?;
     let mut caveats = selection.caveats();
     let mut marks = selection.marks(context);
     // A whole sentence is about that.
@@ -42,20 +60,9 @@ pub(crate) fn recovery(context: &Context<'_>) -> Option<Finding> {
         .doubts
         .retain(|doubt| doubt.distortion != Distortion::LostQuorum);
     let Selection {
-        mut by_metric,
-        quoted,
-        ..
+        by_metric, quoted, ..
     } = selection;
-    let faults = common_faults(&groups);
-    // Beside its control, a configuration needs no other name than its faults.
-    if faults.is_some()
-        && groups.len() == 1
-        && Key::varying(&sweep::groups(context)) == [Key::Of(Setting::Fault)]
-    {
-        for reading in by_metric.iter_mut().flatten() {
-            reading.label.clear();
-        }
-    }
+    let faults = common_faults(groups);
     let mut with_outage = quoted.clone();
     with_outage.retain(|group| group.has(Metric::Outage));
 
@@ -64,9 +71,7 @@ pub(crate) fn recovery(context: &Context<'_>) -> Option<Finding> {
     }
     caveats.extend(failover::lost_quorum(context, &with_outage));
     caveats.extend(unknown_outages(&quoted));
-    let labelled = with_outage
-        .iter()
-        .map(|&group| (names::label(context, group), group));
+    let labelled = with_outage.iter().map(|&group| (label(group), group));
     caveats.extend(failover::early_leaders(labelled));
     Some(Finding {
         anchor: if by_metric[0][0].metric == Metric::JoinTime {
@@ -75,7 +80,7 @@ pub(crate) fn recovery(context: &Context<'_>) -> Option<Finding> {
             "failover"
         },
         content: Content::Readings { faults, by_metric },
-        qualifiers: qualifiers(context, &quoted, &[Setting::Fault], &metrics),
+        qualifiers: qualifiers(context, &quoted, &[Setting::Fault], metrics),
         caveats,
         marks,
     })
@@ -83,7 +88,8 @@ pub(crate) fn recovery(context: &Context<'_>) -> Option<Finding> {
 
 /// Gives these metrics of each configuration. Returns `None` if none was measured.
 pub(crate) fn of_metrics(context: &Context<'_>, metrics: &[Metric]) -> Option<Finding> {
-    let selection = Selection::new(context, &measured_groups(context), metrics)?;
+    let label = |group: &Group<'_>| names::label(context, group);
+    let selection = Selection::new(&measured_groups(context), metrics, &label)?;
     Some(Finding {
         anchor: "speed",
         qualifiers: qualifiers(context, &selection.quoted, &[], metrics),
@@ -104,7 +110,7 @@ fn measured_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 
 impl<'c, 'a> Selection<'c, 'a> {
     /// Returns `None` if none of the `metrics` was measured.
-    fn new(context: &Context<'_>, groups: &[&'c Group<'a>], metrics: &[Metric]) -> Option<Self> {
+    fn new(groups: &[&'c Group<'a>], metrics: &[Metric], label: Label<'_>) -> Option<Self> {
         let has_only_extremes = groups.len() > MAX_READINGS;
         let mut by_metric = Vec::new();
         let mut chosen = Vec::new();
@@ -118,7 +124,7 @@ impl<'c, 'a> Selection<'c, 'a> {
                 all.drain(1..all.len() - 1);
             }
             for (group, reading) in &mut all {
-                reading.label = names::label(context, group);
+                reading.label = label(group);
             }
             let (groups, readings): (Vec<_>, Vec<_>) = all.into_iter().unzip();
             chosen.extend(groups);

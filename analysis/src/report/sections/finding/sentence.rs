@@ -76,12 +76,15 @@ impl Finding {
     /// Returns the result, and its set-up if that needs a sentence. Earlier findings have `stated`
     /// the values of some metrics, so a step gives only their ratio.
     fn sentences(&self, form: Form, others: &[&Finding], stated: &[Metric]) -> Vec<String> {
-        let qualifiers = text_if(form != Form::Full, self.qualifiers_beside(others));
+        let qualifiers = match form {
+            Form::Full => &self.qualifiers.in_full,
+            Form::WithRatio | Form::Short => self.qualifiers_beside(others),
+        };
         let set_up = (!qualifiers.is_empty()).then(|| format!("The conditions are {qualifiers}."));
         match &self.content {
-            Content::Step(step) => vec![step.sentence(form, &qualifiers, stated)],
+            Content::Step(step) => vec![step.sentence(form, qualifiers, stated)],
             Content::Readings { faults, by_metric } => {
-                let remark = parenthesized(&[&qualifiers]);
+                let remark = parenthesized(&[qualifiers]);
                 let clauses = metric_clauses(by_metric, form);
                 match faults {
                     Some(faults) => vec![format!("After {faults}{remark}, {clauses}.")],

@@ -5,25 +5,24 @@ use telegraft_formats::settings::Setting;
 
 use super::faults::BOUNDS_CAPTION;
 use super::systems::side_by_side;
-use crate::groups::faults::{any_lost_quorum, duration_s, has_unknown_outage, injected};
+use crate::groups::faults::{any_lost_quorum, duration_s, injected};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::op::ALL;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, join_non_empty, listed, present, span, text_if};
-use crate::number::{Number, sig3, spread};
-use crate::report::document::{Cell, Column, OutputKind, Role, Table, TableId, Text, are_unknown};
-use crate::report::sections::finding::names;
-use crate::report::wording::cells::{self, estimate, rounded};
+use crate::lists::{distinct, grouped_by, listed, span, text_if};
+use crate::number::{Number, sig3};
+use crate::report::document::{Cell, Column, Role, Table, TableId, Text, are_unknown};
+use crate::report::sections::finding::{Finding, Qualifiers, after_faults, names};
+use crate::report::wording::cells::{self, estimate};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
-use crate::report::wording::notes;
 pub(crate) use crate::report::wording::outages::{
     early_leader_ms, is_lower_bound, outage_ms, unrecovered_trials,
 };
 use crate::report::wording::outages::{mean_of, trial_outages_ms};
-use crate::report::wording::phrases::{self, ended_with_load, replicas};
+use crate::report::wording::phrases::{self, replicas};
 use crate::report::wording::varied::label_among;
-use crate::stats::{self, Estimate};
+use crate::stats;
 
 const CAPTION: &str =
     "The longest time after a fault in which clients waited and no write succeeded.";
@@ -88,15 +87,6 @@ pub(crate) fn is_outage(group: &Group<'_>) -> bool {
     trials_with_outage(group) > 0
 }
 
-/// Returns `more than ` if the group's outage times are only lower bounds.
-fn bound_prefix(group: &Group<'_>) -> &'static str {
-    if is_lower_bound(group) {
-        "more than "
-    } else {
-        ""
-    }
-}
-
 /// Returns the shortest and the longest election timeout, in milliseconds.
 pub(crate) fn election_timeout_ms(row: &RunRow) -> Option<[Number; 2]> {
     Some([row.election_min_ms?, row.election_max_ms?].map(Number::count))
@@ -135,14 +125,6 @@ pub(crate) fn has_several_faults(group: &Group<'_>) -> bool {
         .included_runs
         .iter()
         .any(|run| injected(run).count() > 1)
-}
-
-fn outage_name(group: &Group<'_>) -> &'static str {
-    if has_several_faults(group) {
-        "longest write outage"
-    } else {
-        "write outage"
-    }
 }
 
 /// For example ` of 1.5 s`. It is empty unless all of the faults have a duration.
@@ -304,38 +286,6 @@ pub(crate) fn scenario(context: &Context<'_>, group: &Group<'_>) -> String {
         )
 }
 
-/// Gives the main configuration's mean outage, without the details of its load.
-pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
-    let group = main_groups(context)?[0];
-    if any_lost_quorum(group) || has_unknown_outage(group) {
-        return None;
-    }
-    let fault = scenario(context, group);
-    let ms = rounded(outage_ms(group)?);
-    if !is_outage(group) {
-        return Some(format!("After {fault}, writes continue."));
-    }
-    let bound_prefix = if is_lower_bound(group) {
-        "over"
-    } else {
-        "about"
-    };
-    Some(format!(
-        "After {fault}, no write succeeds for {bound_prefix} {ms} ms{}.{}{}",
-        text_if(
-            has_several_faults(group),
-            " (the mean of each trial's longest outage)"
-        ),
-        new_leader_note(group),
-        value_notes(&[group])
-    ))
-}
-
-/// Names the configurations that lost their quorum, if any did.
-pub(crate) fn lost_quorum_for_abstract(context: &Context<'_>) -> Option<String> {
-    lost_quorum(context, &with_faults(context).concat())
-}
-
 /// Says with which cluster sizes the `quoted` configurations lost their quorum. If the results have
 /// several schedules of faults, it names those that caused the loss.
 pub(crate) fn lost_quorum(context: &Context<'_>, quoted: &[&Group<'_>]) -> Option<String> {
@@ -384,144 +334,65 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     sentences(context, &first_directory_sets(context))
 }
 
+/// Returns the finding on the faults of the main configuration.
+pub(crate) fn main_finding(context: &Context<'_>) -> Option<Finding> {
+    let main_faults = faults(main_groups(context)?[0]);
+    let mut groups = first_directory_sets(context).concat();
+    groups.retain(|group| faults(group) == main_faults);
+    outages(context, &groups)
+}
+
+/// Gives the outages after each kind of faults, and their spread over the trials.
 fn sentences(context: &Context<'_>, sets: &[Vec<&Group<'_>>]) -> Option<String> {
-    let by_fault = grouped_by(sets.iter().cloned(), |set| faults(set[0]));
-    let texts = by_fault.iter().flat_map(|sets| {
-        let all = sets.concat();
-        let (unknown, known): (Vec<&Group<'_>>, _) =
-            all.iter().partition(|group| has_unknown_outage(group));
-        let outages = match &known[..] {
-            [] => None,
-            [group] => sentence(context, group),
-            groups => Some(comparison_sentence(context, groups, sets.len() == 1)),
-        };
-        let outages = outages.map(|text| text + &value_notes(&known));
-        outages.into_iter().chain(gaps_sentence(&unknown, &all))
+    let mut sentences = Vec::new();
+    for groups in grouped_by(sets.concat(), |group| faults(group)) {
+        sentences.extend(outages(context, &groups).map(|finding| finding.text()));
+        sentences.extend(single_trials(&groups));
+    }
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+/// Returns the finding on some configurations with the same faults.
+fn outages(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<Finding> {
+    let label = |group: &Group<'_>| text_if(groups.len() > 1, label_among(group, groups));
+    let mut common = load(context, groups[0]);
+    common.retain(|phrase| {
+        groups
+            .iter()
+            .all(|group| load(context, group).contains(phrase))
     });
-    texts.reduce(|text, next| format!("{text} {next}"))
+    let mut cluster = distinct(groups.iter().map(|group| cluster(context, group)));
+    if cluster.len() > 1 {
+        cluster.clear();
+    }
+    Some(Finding {
+        qualifiers: Qualifiers::of_part(&[cluster, common.clone()].concat(), &common),
+        ..after_faults(context, groups, &[Metric::Outage], &label)?
+    })
 }
 
-/// Gives the gaps of those configurations among `all` whose outage is `unknown`.
-fn gaps_sentence(unknown: &[&Group<'_>], all: &[&Group<'_>]) -> Option<String> {
-    let range = span(unknown.iter().flat_map(|group| trial_gaps_ms(group)), sig3)?;
-    let labels = unknown.iter().map(|group| label_among(group, all));
-    let labels = text_if(
-        unknown.len() < all.len(),
-        format!(" ({})", join_non_empty(labels, "; ")),
-    );
-    Some(format!(
-        "After {}, the longest gap in writes was {range} ms{labels}. {UNKNOWN_OUTAGE}",
-        faults(unknown[0])
-    ))
-}
-
-/// Ends a sentence with the load of a group.
-fn with_load(context: &Context<'_>, text: &str, group: &Group<'_>) -> String {
-    let mut omitted = context.constant(group, &[Setting::Clients, Setting::Rate]);
-    omitted.extend([Setting::ElectionTimeout, Setting::Fault]);
-    ended_with_load(context, text, group, &omitted)
-}
-
-/// Describes the effect of the faults on one configuration.
-fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
-    let fault = faults(group);
+fn cluster(context: &Context<'_>, group: &Group<'_>) -> String {
     let mut events = group.included_runs.iter().flat_map(|run| &run.events);
     let has_grown = events.any(|row| row.event == EventKind::Add);
-    let cluster = text_if(has_grown, "initially ") + &replicas(context, group);
-    if !is_outage(group) {
-        let range = span(trial_gaps_ms(group), sig3)?;
-        let text = format!("After {fault} in a cluster of {cluster}, writes continued");
-        return Some(format!(
-            "{} The longest stall was {range} ms per trial.",
-            with_load(context, &text, group)
-        ));
-    }
-    let mut time = format!("{}{} ms", bound_prefix(group), rounded(outage_ms(group)?));
-    let trials = spread(trial_outages_ms(group))?;
-    if sig3(trials.min) != sig3(trials.max) && !is_lower_bound(group) {
-        let range = span(trial_outages_ms(group), sig3)?;
-        time = format!("{range} ms, {time} on average");
-    }
-    let timeout =
-        election_timeout(group.config()).map_or(String::new(), |text| format!(" ({text})"));
-    let text = format!(
-        "After {fault}, the {} on {cluster} was {time}{timeout}",
-        outage_name(group)
-    );
-    Some(with_load(context, &text, group) + &explanation(group))
+    text_if(has_grown, "initially ") + &replicas(context, group)
 }
 
-/// Like [`outage_ms`], but `None` if writes continued in every trial.
-fn actual_outage_ms(group: &Group<'_>) -> Option<Estimate> {
-    if is_outage(group) {
-        outage_ms(group)
-    } else {
-        None
-    }
+fn load(context: &Context<'_>, group: &Group<'_>) -> Vec<String> {
+    let mut omitted = context.constant(group, &[Setting::Clients, Setting::Rate]);
+    omitted.push(Setting::Fault);
+    phrases::load(context, group, &omitted)
 }
 
-/// Gives the outage of each system, or else the range over configurations with the same faults.
-fn comparison_sentence(
-    context: &Context<'_>,
-    groups: &[&Group<'_>],
-    only_systems_differ: bool,
-) -> String {
-    let first = groups[0];
-    let fault = faults(first);
-    if !groups.iter().any(|group| is_outage(group)) {
-        return format!("After {fault}, writes continued in every configuration.");
-    }
-    let item = |group: &&Group<'_>| {
-        let mut text = actual_outage_ms(group).map_or("none".to_owned(), |ms| {
-            format!("{}{} ms", bound_prefix(group), rounded(ms))
-        });
-        let mut notes = Vec::new();
-        if only_systems_differ {
-            text += &format!(" with {}", group.config().system);
-        } else {
-            notes.push(label_among(group, groups));
-        }
-        if let Some(ms) = early_leader_ms(group) {
-            notes.push(format!("new leader after {} ms", sig3(ms)));
-        }
-        text + &text_if(!notes.is_empty(), format!(" ({})", notes.join("; ")))
-    };
-    let times = if only_systems_differ {
-        listed(groups.iter().map(item), "and")
-    } else {
-        let mut sorted = groups.to_vec();
-        sorted.sort_by_key(|group| actual_outage_ms(group).map(|ms| ms.value as u64));
-        let [min, max] = [&sorted[0], &sorted[sorted.len() - 1]].map(item);
-        format!("between {min} and {max}")
-    };
-    let has_means = groups.iter().any(|group| trial_outages_ms(group).len() > 1);
-    let name = match (has_means, has_several_faults(first)) {
-        (false, _) => outage_name(first),
-        (true, false) => "mean write outage",
-        (true, true) => "mean of each trial's longest write outage",
-    };
-    let text = format!("After {fault}, the {name} was {times}");
-    if only_systems_differ {
-        return with_load(context, &text, first);
-    }
-    let range = trial_range_note(groups).filter(|_| has_means);
-    present([Some(text + "."), range]).join(" ")
-}
-
-/// Returns the notes on the groups' outages, each after a space.
-fn value_notes(groups: &[&Group<'_>]) -> String {
-    let mut groups = groups.to_vec();
-    groups.retain(|group| is_outage(group));
-    let notes = notes::sentences(OutputKind::Answer, &[Metric::Outage], &groups);
-    text_if(!notes.is_empty(), " ") + &notes.join(" ")
-}
-
-/// Gives the shortest and the longest outage of any trial, unless one is only a lower bound.
-fn trial_range_note(groups: &[&Group<'_>]) -> Option<String> {
-    if groups.iter().any(|group| is_lower_bound(group)) {
+/// Gives the range behind the means, unless a trial has only a lower bound.
+fn single_trials(groups: &[&Group<'_>]) -> Option<String> {
+    let outages_ms: Vec<f64> = groups
+        .iter()
+        .flat_map(|group| trial_outages_ms(group))
+        .collect();
+    let has_means = outages_ms.len() > groups.len() && groups.iter().any(|group| is_outage(group));
+    if !has_means || groups.iter().any(|group| is_lower_bound(group)) {
         return None;
     }
-    let outages_ms = groups.iter().flat_map(|group| trial_outages_ms(group));
     Some(format!("Single trials had {} ms.", span(outages_ms, sig3)?))
 }
 
@@ -536,19 +407,4 @@ pub(crate) fn early_leaders<'g>(
     });
     let times = listed(times, "and");
     (!times.is_empty()).then(|| format!("A new leader was detected after {times}."))
-}
-
-/// Returns the sentences that qualify a group's outage, each after a space.
-fn explanation(group: &Group<'_>) -> String {
-    let outages = trials_with_outage(group);
-    let trials = trial_outages_ms(group).len();
-    let continued = format!(
-        " In {} of {trials} trials, writes continued as before the fault.",
-        trials - outages
-    );
-    text_if(outages < trials, continued) + &new_leader_note(group)
-}
-
-fn new_leader_note(group: &Group<'_>) -> String {
-    early_leaders([(String::new(), group)]).map_or(String::new(), |sentence| format!(" {sentence}"))
 }
