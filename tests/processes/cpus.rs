@@ -34,7 +34,7 @@ async fn replicas_keep_to_their_share_and_the_answer_gives_both_costs() {
     }
     let report = results.text("report.md");
     for text in [
-        "At 0.05 CPU per replica, throughput is ",
+        "a limit of 0.05 CPU per replica",
         "Compared with 1 replica, throughput is",
         "plots/cost-replicas",
     ] {

@@ -166,7 +166,7 @@ fn the_paper_names_no_trial_length_that_only_one_side_has() {
     let out = root.path().join("paper");
     write_paper(&paths, &out).unwrap();
     for (name, comparison) in [
-        ("abstract", "going from 1 to 5 replicas"),
+        ("abstract", "Compared with 1 replica"),
         ("replicas-answer", "Compared with 1 replica"),
     ] {
         let text = fs::read_to_string(out.join(format!("generated/{name}.tex"))).unwrap();

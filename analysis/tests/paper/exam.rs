@@ -48,6 +48,17 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_eigh
         .filter(|word| word.contains(char::is_numeric) && *word != "p99")
         .collect();
     assert!(numbers.len() <= 12, "{numbers:?}");
+    let sections = ["speed-answer", "replicas-answer"].map(&generated).concat();
+    for percent in abstract_text
+        .split_whitespace()
+        .filter(|word| word.contains("\\%"))
+    {
+        let percent = percent.trim_end_matches(['.', ',']);
+        assert!(
+            sections.contains(percent),
+            "only the abstract has {percent}"
+        );
+    }
     let threats = generated("threats");
     let titles: Vec<&str> = threats.split("\\item \\emph{").skip(1).collect();
     assert_eq!(titles.len(), 5, "{threats}");

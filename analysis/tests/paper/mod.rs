@@ -159,26 +159,18 @@ fn the_conclusions_follow_from_the_data() {
         ]
     };
     for (trials, variants, conclusion) in [
-        (1, replicas(3, 465), "(1 trial, too few for a CI)."),
-        (
-            3,
-            replicas(3, 465),
-            "from 1 to 3 replicas lowers throughput by 50",
-        ),
+        (1, replicas(3, 465), "1 trial, too few for a CI)."),
+        (3, replicas(3, 465), "throughput is 50\\,\\% lower with 3"),
         (
             3,
             replicas(3, 465),
             "A cluster of 3 replicas tolerates the failure of 1 of them.",
         ),
-        (
-            3,
-            replicas(3, 1_860),
-            "to 3 replicas raises throughput 2$\\times$",
-        ),
+        (3, replicas(3, 1_860), "as high with 3"),
         (
             3,
             replicas(3, 930),
-            "to 3 replicas makes no significant difference to throughput (95\\,\\% CI 0 to 0",
+            "no significant difference (95\\,\\% CI 0 to 0",
         ),
         (
             3,

@@ -51,7 +51,7 @@ fn the_cost_of_replicas_and_its_cause_each_need_their_precondition() {
         let generated = paper(dir.path());
         let text = generated("conclusions");
         assert_eq!(
-            text.contains("replicas lowers throughput by"),
+            text.contains("Compared with 1 replica"),
             has_cost,
             "{column}: {text}"
         );
@@ -202,7 +202,7 @@ fn a_users_suite_with_a_second_experiment_is_no_sweep_of_replicas() {
     let dir = tempfile::tempdir().unwrap();
     sweep(dir.path(), 1, &variants);
     set_column(dir.path(), "suite", "my-exam");
-    assert!(paper(dir.path())("conclusions").contains("from 1 to 3 replicas"));
+    assert!(paper(dir.path())("conclusions").contains("Compared with 1 replica"));
 }
 
 #[test]

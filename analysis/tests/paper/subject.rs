@@ -187,7 +187,7 @@ fn a_later_directory_of_a_program_adds_only_new_experiments_and_violations() {
     for (name, expected) in [
         ("abstract.tex", "throughput is 5,500 ops/s"),
         // Both cluster sizes come from the oldest version.
-        ("abstract.tex", "to 3 replicas lowers throughput by 50"),
+        ("abstract.tex", "throughput is 50\\,\\% lower with 3"),
         ("abstract.tex", "old-leader (mine, in v1)"),
         ("consistency-table.tex", "tab:situations"),
         ("conclusions.tex", "violates its guarantees"),

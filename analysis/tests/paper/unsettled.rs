@@ -42,7 +42,7 @@ fn an_inconclusive_cost_has_its_estimate_its_interval_and_the_evidence_of_other_
         let text = generated(name);
         for expected in [
             // The estimate has a sign, as its interval does.
-            "estimated $-$4",
+            "change of $-$4",
             "CI $-$",
             "inconclusive",
             other_loads,

@@ -414,7 +414,7 @@ fn a_users_sweep_of_only_replicas_or_systems_gets_tables_and_one_comparison() {
             }
             if question == Question::Replicas {
                 assert_eq!(
-                    conclusions.contains("from 3 to 5 replicas"),
+                    conclusions.contains("Compared with 3 replicas"),
                     !is_sweep,
                     "{conclusions}"
                 );

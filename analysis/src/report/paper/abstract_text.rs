@@ -16,10 +16,10 @@ use crate::input::system::Subject;
 use crate::lists::{distinct, listed, present};
 use crate::report::document::Text;
 use crate::report::sections::finding::{Form, Marks};
-use crate::report::sections::results::failover;
 use crate::report::sections::results::growth::durations::join_sentence;
 use crate::report::sections::results::latency::deliveries;
 use crate::report::sections::results::versions::Versions;
+use crate::report::sections::results::{failover, replicas};
 use crate::report::sections::warnings;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
@@ -186,11 +186,7 @@ fn performance(context: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> Ve
             conclusions::below_ceiling(context),
             consensus_conclusion(context),
         ),
-        concluding(
-            "the number of replicas",
-            conclusions::replicas_for_abstract(context),
-            replicas_conclusion(context),
-        ),
+        replicas(context),
         chat.and_then(|chat| chat_latency(context, chat)),
         versions.and_then(before_and_after),
     ])
@@ -263,6 +259,15 @@ fn is_doubtful(context: &Context<'_>, covered: &[&Group<'_>]) -> bool {
         || !cells::doubts(covered).is_empty()
         || !caveats::sentences(context, covered).is_empty()
         || !caveats::value_notes(&context.all()).is_empty()
+}
+
+fn replicas(context: &Context<'_>) -> Option<Statement> {
+    let conclusion = replicas_conclusion(context)?;
+    let finding = replicas::effect(context, replicas::curves(context).first()?)?;
+    Some(Statement {
+        has_caveats: !conclusion.caveats.is_empty(),
+        ..Statement::from_finding(&finding)
+    })
 }
 
 fn chat_latency(context: &Context<'_>, chat: &Group<'_>) -> Option<Statement> {

@@ -14,7 +14,7 @@ use crate::groups::faults::has_unknown_outage;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference};
-use crate::lists::{capitalized, listed, present, text_if};
+use crate::lists::{capitalized, listed, present, text_if, uncapitalized};
 use crate::number::{percent_off, sig3};
 use crate::report::document::{Text, doubts};
 use crate::report::sections::finding::{Finding, Form, Marks};
@@ -343,29 +343,6 @@ fn other_causes(context: &Context<'_>, group: &Group<'_>, loss: Difference) -> O
     }
 }
 
-/// Gives the cost of the largest cluster, for the abstract.
-pub(super) fn replicas_for_abstract(context: &Context<'_>) -> Option<String> {
-    let sizes = replicas::curves(context).into_iter().next()?;
-    let (change, comparison) = scale_out_effect(context, &sizes)?;
-    let cost = effect_for_abstract(context, sizes[0], &change, comparison);
-    let ack_caveat = if caveats::waits_for_ack(sizes[0]) {
-        Some(
-            "Delayed ACKs may limit the smallest cluster, and so hide part of that cost."
-                .to_owned(),
-        )
-    } else {
-        None
-    };
-    Some(
-        present([
-            Some(cost),
-            replicas::finding_across_loads(context, &sizes),
-            ack_caveat,
-        ])
-        .join(" "),
-    )
-}
-
 /// Like [`effect`], with fewer numbers.
 fn effect_for_abstract(
     context: &Context<'_>,
@@ -508,52 +485,54 @@ fn outage_conclusion(context: &Context<'_>) -> Option<Conclusion> {
     })
 }
 
-/// Returns the words for the step from the smallest cluster to the largest, and its effect.
-fn scale_out_effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Difference)> {
-    let small = sizes.first()?;
-    let large = sizes.last()?;
+/// Gives the cost of more replicas. A curve with CPU limits leads, because its replicas do not
+/// compete for CPU.
+pub(super) fn replicas_conclusion(context: &Context<'_>) -> Option<Conclusion> {
+    let curves = replicas::curves(context);
+    let [small, .., large] = curves.first()?[..] else {
+        return None;
+    };
     if !Claim::ReplicationCost.is_allowed(context, large) {
         return None;
     }
-    let comparison = difference(large, small, main_op(large), Metric::OkPerS)?;
-    let [from, to] = [small, large].map(|group| group.config().replicas);
-    Some((format!("going from {from} to {to} replicas"), comparison))
+    let mut sentences = replicas::effect(context, &curves[0])?.with_caveats();
+    let lesson = sentences.remove(0);
+    sentences.extend(leader_cpu_cost(context, small, large));
+    sentences.extend(replicas::contention(context, &curves[0]));
+    if let Some(unlimited) = curves.get(1)
+        && let Some(finding) = replicas::effect(context, unlimited)
+    {
+        sentences.push(format!(
+            "Without CPU limits, {}",
+            uncapitalized(&finding.text())
+        ));
+        sentences.extend(replicas::contention(context, unlimited));
+    }
+    let size = large.config().replicas;
+    if let tolerated @ 1.. = (size - 1) / 2 {
+        sentences.push(format!(
+            "A cluster of {size} replicas tolerates the failure of {tolerated} of them."
+        ));
+    }
+    Some(Conclusion {
+        lesson,
+        reasons: sentences,
+        caveats: caveats::sentences(context, &[small, large]),
+        causes: Vec::new(),
+    })
 }
 
-/// Compares the largest cluster with the smallest.
-pub(super) fn replicas_conclusion(context: &Context<'_>) -> Option<Conclusion> {
-    let [small, .., large] = replicas::curves(context).first()?[..] else {
-        return None;
-    };
-    let (change, comparison) = scale_out_effect(context, &[small, large])?;
-    let size = large.config().replicas;
-    let is_cpu_cost = comparison.is_significant()
-        && comparison.ratio.value < 1.0
-        && Claim::CpuCost.is_allowed(context, large);
-    let cpu_reason = match [small, large].map(sharing::leader_cpu_us_per_op) {
-        _ if !is_cpu_cost || phrases::share_of_sends(context, large) == 0.0 => None,
-        [Some(from), Some(to)] if to > from => {
-            let [from, to] = [from, to].map(sig3);
-            Some(format!(
-                "The leader's CPU time per operation grows from {from} to {to} µs."
-            ))
-        }
-        _ => None,
-    };
-    let tolerated = (size - 1) / 2;
-    let fault_tolerance = if tolerated > 0 {
-        Some(format!(
-            "A cluster of {size} replicas tolerates the failure of {tolerated} of them."
-        ))
-    } else {
-        None
-    };
-    let lesson = effect(context, large, &change, comparison);
-    let reasons = [
-        replicas::finding_across_loads(context, &[small, large]),
-        cpu_reason,
-        replicas::contention_finding(context),
-        fault_tolerance,
-    ];
-    Conclusion::new(context, &[small, large], lesson, reasons)
+/// Gives the growth of the leader's CPU time, if that explains a loss of throughput.
+fn leader_cpu_cost(context: &Context<'_>, small: &Group<'_>, large: &Group<'_>) -> Option<String> {
+    let change = difference(large, small, main_op(large), Metric::OkPerS)?;
+    let from = sharing::leader_cpu_us_per_op(small)?;
+    let to = sharing::leader_cpu_us_per_op(large)?;
+    let is_cpu_cost = change.is_significant()
+        && change.ratio.value < 1.0
+        && to > from
+        && Claim::CpuCost.is_allowed(context, large)
+        && phrases::share_of_sends(context, large) > 0.0;
+    let [from, to] = [from, to].map(sig3);
+    is_cpu_cost
+        .then(|| format!("The leader's CPU time per operation grows from {from} to {to} µs."))
 }

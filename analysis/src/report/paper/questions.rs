@@ -446,12 +446,6 @@ pub(super) fn elections_table(document: &Document) -> Option<Table> {
 
 fn replicas_section(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
     let answers = summary.answers_to(Question::Replicas);
-    let mut sentences: Vec<String> = answers.map(str::to_owned).collect();
-    // The answer compares latencies in an open loop, and throughput otherwise.
-    let main_curve = results::replicas::curves(context).pop().unwrap_or_default();
-    if !sentences.is_empty() && main_curve.iter().any(|group| group.is_open()) {
-        sentences.extend(latency::answer_notes(&main_curve));
-    }
     let plots = [
         "cost-replicas",
         "throughput-replicas",
@@ -460,7 +454,7 @@ fn replicas_section(context: &Context<'_>, summary: &Summary, document: &Documen
     ];
     let steps = non_empty(replicas::table(context));
     let steps = steps.or_else(|| table(document, TableId::Replicas));
-    let mut answer = paragraph(sentences);
+    let mut answer = paragraph(answers.map(str::to_owned));
     let mut tables = Vec::new();
     // The answer then compares a metric that the steps lack, such as the outage.
     if topics::are_replicas_a_setting(context) {

@@ -1,16 +1,15 @@
 //! The latency of a typical chat on each number of replicas.
 
-use super::latency::{answer_notes, main_groups};
+use super::latency::main_groups;
 use super::workloads::is_like_chat;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::run::{P50, P99};
-use crate::lists::present;
 use crate::number::sig3;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::results::replica_costs::change;
-use crate::report::sections::results::replicas::{curves, effect_sentence, sizes_of};
+use crate::report::sections::results::replicas::{curves, effect, sizes_of};
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, kind_of_trials};
 use crate::report::wording::phrases::share_of_sends;
@@ -41,7 +40,7 @@ pub(super) fn sizes<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a
 
 /// Introduces the workload, and compares the largest cluster with the smallest.
 pub(super) fn answer(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
-    let effect = present([Some(effect_sentence(context, sizes)?), answer_notes(sizes)]).join(" ");
+    let effect = effect(context, sizes)?.text();
     let workload = &sizes[0].config().workload;
     let percent = sig3(share_of_sends(context, sizes[0]) * 100.0);
     Some(format!(

@@ -29,6 +29,7 @@ use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::measurement::Measurement;
 use crate::groups::metric::{Metric, PooledValue};
+use crate::groups::pairing::Difference;
 use crate::input::op::ALL;
 use crate::lists::{present, up_to};
 use crate::report::document::Shown;
@@ -87,6 +88,12 @@ pub(super) enum Content {
         faults: Option<String>,
         /// None of the lists is empty.
         by_metric: Vec<Vec<Reading>>,
+    },
+    /// One metric of larger clusters, relative to the smallest.
+    Sizes {
+        smallest: String,
+        /// Each has its number of replicas. There is at least one.
+        larger: Vec<(usize, Difference)>,
     },
     /// The answer of a section, which already says all.
     Answer {
@@ -319,6 +326,7 @@ impl Finding {
     pub(crate) fn setting(&self) -> Option<Setting> {
         match &self.content {
             Content::Step(step) => Some(step.setting),
+            Content::Sizes { .. } => Some(Setting::Replicas),
             Content::Readings { .. } | Content::Answer { .. } => None,
         }
     }
@@ -330,6 +338,7 @@ impl Finding {
             Content::Readings { faults, by_metric } => faults
                 .clone()
                 .unwrap_or_else(|| format!("the {}", by_metric[0][0].metric.header())),
+            Content::Sizes { .. } => format!("the {}", title(Setting::Replicas)),
             Content::Answer { topic, .. } => (*topic).to_owned(),
         }
     }

@@ -4,11 +4,13 @@ use telegraft_formats::results::PositionRow;
 
 use super::{Content, Finding, Reading, Step};
 use crate::groups::metric::{Metric, PooledValue};
+use crate::groups::pairing::Difference;
 use crate::lists::{capitalized, distinct, join_non_empty, listed, present, text_if};
 use crate::report::document::Cell;
 use crate::report::wording::cells;
 pub(crate) use crate::report::wording::effects::change::Form;
 use crate::report::wording::effects::change::MetricChange;
+use crate::report::wording::phrases::{PER_SECOND, ended_comparison, lower_or_higher};
 
 /// Joins the sentences of several findings in full. Their caveats follow, each once.
 pub(crate) fn paragraph(findings: &[Finding]) -> String {
@@ -45,6 +47,12 @@ impl Finding {
     /// Returns the full sentence, followed by its caveats.
     pub(crate) fn text(&self) -> String {
         paragraph(std::slice::from_ref(self))
+    }
+
+    /// Returns the sentence of the full form, and then its caveats and marks.
+    pub(crate) fn with_caveats(&self) -> Vec<String> {
+        let result = self.sentences(Form::Full, &[], &[]);
+        [result, self.caveats.clone(), self.marks.sentences()].concat()
     }
 
     /// Returns the short form and its caveats, for a text without tables that also has the findings
@@ -95,6 +103,14 @@ impl Finding {
                     None => present([Some(capitalized(&clauses) + "."), set_up]),
                 }
             }
+            Content::Sizes { smallest, larger } => {
+                let first = if form == Form::Short {
+                    larger.len() - 1
+                } else {
+                    0
+                };
+                vec![sizes_sentence(smallest, &larger[first..], qualifiers)]
+            }
             Content::Answer { full, .. } if form == Form::Full => vec![full.clone()],
             Content::Answer { short, .. } => present([Some(short.clone()), set_up]),
         }
@@ -110,7 +126,7 @@ impl Content {
                 let labels = by_metric[0].iter().map(|reading| &reading.label);
                 Some(faults.iter().chain(labels).collect())
             }
-            Content::Answer { .. } => None,
+            Content::Sizes { .. } | Content::Answer { .. } => None,
         }
     }
 }
@@ -142,6 +158,22 @@ impl Step {
         clauses.extend(self.saturation.clone());
         clauses.join("; ") + "."
     }
+}
+
+/// For example `Compared with 1 replica, throughput is 34 % lower with 3 (write-heavy).`
+fn sizes_sentence(smallest: &str, larger: &[(usize, Difference)], qualifiers: &str) -> String {
+    let ratios: Vec<Difference> = larger.iter().map(|(_, ratio)| *ratio).collect();
+    let metric = ratios[0].metric;
+    let unit = text_if(metric == Metric::OkPerS, PER_SECOND);
+    let changes = larger
+        .iter()
+        .map(|(size, ratio)| lower_or_higher(*ratio, &unit, &format!(" with {size}")));
+    let text = format!(
+        "compared with {smallest}, {} is {}",
+        metric.header(),
+        series(changes)
+    );
+    ended_comparison(&text, &[qualifiers.to_owned()], &ratios)
 }
 
 /// Joins clauses as in `a, and b` or `a, b, and c`.

@@ -15,9 +15,14 @@ use crate::input::op::Op;
 use crate::lists::{listed, present, text_if};
 use crate::number::{Number, signed_percent};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::sections::finding::{Content, Finding, Marks, Qualifiers, paragraph};
+use crate::report::wording::caveats::waits_for_ack;
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, kind_of_trials};
-use crate::report::wording::phrases::{self, PER_SECOND, ended_comparison, main_op};
+use crate::report::wording::phrases::{self, main_op};
+
+const DELAYED_ACKS: &str =
+    "Delayed ACKs may limit the smallest cluster, and so hide part of that cost.";
 
 const COLUMNS: [Column; 4] = [
     Column::text("workload", "workload"),
@@ -157,33 +162,74 @@ pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>
 /// Gives the effect of more replicas in the main table, and then under CPU limits.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
-    let main = curves.last()?;
-    let mut first = effect_sentence(context, main)?;
-    if let Some(others) = finding_across_loads(context, main) {
-        first = format!("{first} {others}");
-    }
-    Some(first + &cpu_remarks(context, &curves, effect_under_cpu_limit(&curves)))
+    let main_first = curves.iter().rev();
+    let findings: Vec<Finding> = main_first
+        .map_while(|sizes| effect(context, sizes))
+        .collect();
+    let contention = contention(context, curves.first()?);
+    (!findings.is_empty()).then(|| present([Some(paragraph(&findings)), contention]).join(" "))
 }
 
-/// Gives the effect of more replicas under one load, and names that load.
-pub(crate) fn effect_sentence(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
-    let (text, ratios) = effect(context, sizes)?;
-    let load = sizes[0].config().workload.clone();
-    let unshared = ratios.iter().find_map(|ratio| ratio.unshared_setting());
-    let common = [
-        vec![load],
-        phrases::load(context, sizes[0], unshared.as_slice()),
-    ]
-    .concat();
-    Some(ended_comparison(&text, &common, &ratios))
+/// Compares the default and the largest cluster with the smallest. For open loops, it compares the
+/// median of the largest.
+pub(crate) fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<Finding> {
+    let [smallest, .., largest] = *sizes else {
+        return None;
+    };
+    if sizes.iter().any(|group| any_lost_quorum(group)) {
+        return None;
+    }
+    let metric = if smallest.is_open() {
+        Metric::P50
+    } else {
+        Metric::OkPerS
+    };
+    let mut quoted = vec![smallest];
+    let mut larger = Vec::new();
+    for &group in &sizes[1..] {
+        let size = group.config().replicas;
+        if group == largest || size == MAIN_CLUSTER_SIZE && !group.is_open() {
+            larger.push((size, difference(group, smallest, main_op(group), metric)?));
+            quoted.push(group);
+        }
+    }
+    let unshared = larger
+        .iter()
+        .find_map(|(_, ratio)| ratio.unshared_setting());
+    let [load, settings] = [phrases::load, phrases::settings].map(|describe| {
+        let workload = smallest.config().workload.clone();
+        [
+            vec![workload],
+            describe(context, smallest, unshared.as_slice()),
+        ]
+        .concat()
+    });
+    let delayed_acks = waits_for_ack(smallest).then(|| DELAYED_ACKS.to_owned());
+    Some(Finding {
+        anchor: "replicas",
+        content: Content::Sizes {
+            smallest: phrases::replicas(context, smallest),
+            larger,
+        },
+        qualifiers: Qualifiers::of_part(&load, &settings),
+        caveats: present([finding_across_loads(context, sizes), delayed_acks]),
+        marks: Marks::new(context, &quoted, &[metric]),
+    })
 }
 
 /// Returns what [`answer`] says beyond the table of costs.
 pub(crate) fn remarks(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
-    let across_loads = finding_across_loads(context, curves.last()?).unwrap_or_default();
-    let text = across_loads + &cpu_remarks(context, &curves, None);
-    (!text.is_empty()).then(|| text.trim_start().to_owned())
+    let remarks = present([
+        finding_across_loads(context, curves.last()?),
+        contention(context, curves.first()?),
+    ]);
+    (!remarks.is_empty()).then(|| remarks.join(" "))
+}
+
+/// Says so if the replicas of the largest cluster competed for CPU.
+pub(crate) fn contention(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
+    Some(phrases::capitalized(sharing::contention(context, sizes)?) + ".")
 }
 
 /// Whether the table of costs has the curve that [`answer`] is about.
@@ -191,26 +237,6 @@ pub(crate) fn is_answer_on_main_group(context: &Context<'_>) -> bool {
     let main = context.main_groups();
     let curve = curves(context).pop().unwrap_or_default();
     curve.iter().any(|group| main.contains(group))
-}
-
-/// Returns a further sentence on CPU limits and on contention for CPUs. It begins with a space, or
-/// is empty.
-fn cpu_remarks(
-    context: &Context<'_>,
-    curves: &[Vec<&Group<'_>>],
-    limited_effect: Option<String>,
-) -> String {
-    let clauses = present([
-        limited_effect,
-        curves
-            .first()
-            .and_then(|sizes| sharing::contention(context, sizes))
-            .map(str::to_owned),
-    ]);
-    text_if(
-        !clauses.is_empty(),
-        format!(" {}", sentence(&clauses.join("; "))),
-    )
 }
 
 /// The smallest and the largest cluster under one load.
@@ -261,7 +287,7 @@ pub(crate) fn comparisons_across_loads<'c, 'a>(
 }
 
 /// Sums up all loads if the main one is inconclusive. Every load counts, to avoid cherry-picking.
-pub(crate) fn finding_across_loads(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
+fn finding_across_loads(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
     let loads = comparisons_across_loads(context, sizes);
     let [SizeComparison { small, large, .. }, _, ..] = loads[..] else {
         return None;
@@ -300,94 +326,6 @@ pub(crate) fn finding_across_loads(context: &Context<'_>, sizes: &[&Group<'_>]) 
         phrases::size(large.config().replicas),
         small.config().replicas
     ))
-}
-
-fn sentence(clause: &str) -> String {
-    phrases::capitalized(clause) + "."
-}
-
-/// Compares the largest cluster that was measured both with and without CPU limits with the
-/// smallest: `at 0.1 CPU per replica, throughput is 26 % lower with 5`.
-fn effect_under_cpu_limit(curves: &[Vec<&Group<'_>>]) -> Option<String> {
-    let [limited, main] = curves else {
-        return None;
-    };
-    let twin = |unlimited: &Group<'_>| {
-        let mut limited = limited.iter();
-        limited.find(|group| group.config().replicas == unlimited.config().replicas)
-    };
-    let largest = main[1..].iter().rev().find_map(|group| twin(group))?;
-    let change = difference(largest, twin(main[0])?, main_op(largest), Metric::OkPerS)?;
-    let size_phrase = format!(" with {}", largest.config().replicas);
-    Some(format!(
-        "at {} CPU per replica, throughput is {}{}",
-        Setting::Cpus.amount(largest.config()),
-        phrases::lower_or_higher(change, PER_SECOND, &size_phrase),
-        phrases::caveat_clause(&[change])
-    ))
-}
-
-/// Gives the replication cost without CPU limits, or says that the replicas competed for CPU.
-pub(crate) fn contention_finding(context: &Context<'_>) -> Option<String> {
-    let curves = curves(context);
-    let unlimited_effect = curves.get(1).and_then(|sizes| {
-        let (effect, ratios) = effect(context, sizes)?;
-        let contention_clause = text_if(
-            sharing::contention(context, sizes).is_some(),
-            ", the replicas compete for CPU",
-        );
-        Some(format!(
-            "Without CPU limits{contention_clause}: {effect}{}.",
-            phrases::caveat_clause(&ratios)
-        ))
-    });
-    let sentences = [
-        sharing::contention(context, curves.first()?).map(sentence),
-        unlimited_effect,
-    ]
-    .into_iter()
-    .flatten();
-    sentences.reduce(|first, next| format!("{first} {next}"))
-}
-
-/// Compares the default and the largest cluster with the smallest, and returns the ratios too. For
-/// open loops, it compares the median of the largest.
-fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Difference>)> {
-    if sizes.iter().any(|group| any_lost_quorum(group)) {
-        return None;
-    }
-    let smallest = *sizes.first()?;
-    let largest = *sizes.last()?;
-    let fewest = smallest.config().replicas;
-    if smallest.is_open() {
-        let comparison = difference(largest, smallest, main_op(largest), Metric::P50)?;
-        let text = format!(
-            "with {} instead of {fewest}, p50 latency is {}",
-            phrases::replicas(context, largest),
-            phrases::latency(comparison),
-        );
-        return Some((text, vec![comparison]));
-    }
-    let mut parts = Vec::new();
-    let mut ratios = Vec::new();
-    let reported_sizes = [MAIN_CLUSTER_SIZE, largest.config().replicas];
-    for larger in sizes[1..]
-        .iter()
-        .filter(|cluster| reported_sizes.contains(&cluster.config().replicas))
-    {
-        let comparison = difference(larger, smallest, main_op(larger), Metric::OkPerS)?;
-        ratios.push(comparison);
-        let size_phrase = format!(" with {}", larger.config().replicas);
-        parts.push(phrases::lower_or_higher(
-            comparison,
-            PER_SECOND,
-            &size_phrase,
-        ));
-    }
-    let base = phrases::replicas(context, smallest);
-    let changes = parts.join(", and ");
-    let text = format!("compared with {base}, throughput is {changes}");
-    Some((text, ratios))
 }
 
 /// Pairs each group with the one that differs only in the number of replicas and has the default
