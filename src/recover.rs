@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use telegraft_cluster::log::IdentityError;
+use telegraft_cluster::log::{IdentityError, LogError};
 use telegraft_cluster::node::{NodeError, Survivor};
 
 use crate::exit::{Exit, Failure};
@@ -39,6 +39,12 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         NodeError::Directory(IdentityError::Empty(path)) => Failure::failed(format!(
             "{} is not the data directory of a replica",
             path.display()
+        )),
+        NodeError::Log(LogError::CutShort { ref path, padding_bytes, .. }) => Failure::failed(format!(
+            "{error}. Nothing was changed. Copy the directory again, or use another replica.
+If there is no better copy, pad the file with zeros, and run this command again. ⚠ The messages after the cut are lost.
+  truncate -s +{padding_bytes} {}",
+            output::shell_word(path)
         )),
         other => other.into(),
     })?;

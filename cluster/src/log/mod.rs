@@ -42,6 +42,7 @@
 //! batch is bad, a crash has torn it. It was never acknowledged, and recovery replaces it by zeros.
 //! If another batch was written after a bad one, the log is corrupt, and the replica does not start.
 //! Recovery recognizes this by a whole batch header with a higher number, or by a later segment.
+//! A file that ends inside a batch is not torn but cut short, and the replica does not start either.
 //!
 //! Each record has its own checksum, so that a reader need not read the whole batch for one message.
 //!
@@ -160,6 +161,19 @@ pub enum LogError {
         offset: u64,
         /// What is wrong there.
         what: String,
+    },
+    /// The last segment lacks its end, so the log may lack acknowledged entries.
+    #[error(
+        "the log file {path} is cut short: it ends inside the batch at offset {offset}. An interrupted copy leaves such a \
+         file, which may lack acknowledged messages"
+    )]
+    CutShort {
+        /// The file.
+        path: PathBuf,
+        /// The offset after the last whole batch, in bytes.
+        offset: u64,
+        /// With this many zeros appended, the file opens with its whole batches.
+        padding_bytes: u64,
     },
     /// The log does not hold this entry, or its write is not durable yet.
     #[error("entry {0} is not in the log")]

@@ -7,8 +7,8 @@ use super::files::{Window, remove_if_there};
 use super::index::{Index, SegmentId, Stage};
 use super::sealed::{self, Sealed};
 use super::segment::{
-    BATCH_HEADER_BYTES, BatchHeader, HEADER_START_BYTES, Header, Record, RecordHeader, file_name,
-    parse_file_name,
+    BATCH_HEADER_BYTES, BatchHeader, HARD_STATE_BYTES, HEADER_START_BYTES, Header, RESERVE_BYTES,
+    Record, RecordHeader, file_name, parse_file_name,
 };
 use super::writer::Segment;
 use super::{Durability, LogError, LogOptions};
@@ -95,6 +95,7 @@ pub(super) fn recover(
                 // Recovery has written nothing so far, so the files stay as the later version left them.
                 return Err(error);
             }
+            segment.check_length(&end, recovery.next_batch)?;
             let torn = repair_tail(&segment, &end, recovery.next_batch, durability, access)?;
             if access == Access::Repair {
                 // After a power cut, a log without syncs may have lost the segment after this one.
@@ -209,6 +210,41 @@ impl SegmentFile {
 
     fn window(&self) -> Window<'_> {
         Window::new(self.file.as_ref(), &self.path, self.length, READ_BYTES)
+    }
+
+    /// Fails if the file has been cut short, as by an interrupted copy. ⚠ Its end would pass for a torn batch. But no crash
+    /// leaves such a file, because a segment gets its whole length before it gets its name.
+    fn check_length(&self, end: &End, next_batch: u64) -> Result<(), LogError> {
+        let mut window = Window::new(
+            self.file.as_ref(),
+            &self.path,
+            self.length,
+            BATCH_HEADER_BYTES,
+        );
+        let needed = match window.peek(end.offset, BATCH_HEADER_BYTES)? {
+            Some(bytes) => match BatchHeader::parse(self.header.salt, bytes) {
+                Some(header) if header.number == next_batch => BATCH_HEADER_BYTES + header.length,
+                _ => return Ok(()),
+            },
+            None => {
+                // Only votes may use up the reserve at the end of a segment.
+                let vote_bytes = BATCH_HEADER_BYTES + HARD_STATE_BYTES;
+                let ends_with_vote = end.last_batch.is_some_and(|(_, bytes)| bytes == vote_bytes);
+                let rest = self.scan_tail(end.offset, next_batch)?;
+                if ends_with_vote && rest.nonzero_end == end.offset {
+                    return Ok(());
+                }
+                BATCH_HEADER_BYTES
+            }
+        };
+        match (end.offset + needed as u64).saturating_sub(self.length) {
+            0 => Ok(()),
+            missing => Err(LogError::CutShort {
+                path: self.path.clone(),
+                offset: end.offset,
+                padding_bytes: missing + RESERVE_BYTES,
+            }),
+        }
     }
 
     /// Searches the bytes after the last whole batch. It looks at each offset, because a length in a

@@ -12,6 +12,9 @@
 //! Each time the directory must open, hold all acknowledged data and nothing that was never written, accept new
 //! writes, and lose nothing in a further power cut.
 //!
+//! The lives run in both formats of a segment. A file that is cut short is the one state that must not open, and no
+//! crash may leave it.
+//!
 //! # What the tests have found
 //!
 //! They find the known bugs of the log (`proofs/bugs`) one by one. Each of these bugs was once built in and found,
@@ -23,17 +26,19 @@
 //! they notice if recovery accepts a batch with a wrong number, because no crash leaves one. `log_decay.rs` tests that.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use telegraft_cluster::env::Disk;
 use telegraft_cluster::log::{
-    DirectoryLock, Identity, IdentityError, KnownPeers, Log, LogOptions, Recovered,
+    DirectoryLock, Identity, IdentityError, KnownPeers, Log, LogError, LogOptions, Recovered,
 };
-use telegraft_cluster::raft::{Append, Entry, HardState, LogIndex, NodeId, Term};
+use telegraft_cluster::raft::{Append, Entry, HardState, LogIndex, Members, NodeId, Payload, Term};
 use telegraft_cluster::testbed::sim::SimDisk;
 
-use crate::log_support::{Model, all_done, command, open, options};
+use crate::log_support::{
+    Model, all_done, command, configuration, count_segments, open, options, segment,
+};
 
 /// The most combinations of sectors at one crash point that are all tried, for each outcome of the file names.
 const MAX_COMBINATIONS: usize = 4096;
@@ -129,12 +134,42 @@ fn one(
     Step::Append(vec![append(batch, vote, at, count, bytes)])
 }
 
+/// The version in the headers of the segments after the first.
+#[derive(Clone, Copy, Debug)]
+enum Format {
+    One = 1,
+    /// The format of a segment that begins during a change of voters.
+    Two = 2,
+}
+
+/// The first three entries, which decide the format.
+fn first_entries(format: Format) -> Step {
+    let mut append = append(2, None, (1, 1), 3, 90);
+    if let Format::Two = format {
+        let mut members = Members::from(configuration(4));
+        members.outgoing = configuration(3).voters;
+        append.entries[0].payload = Payload::Joint(members);
+    }
+    Step::Append(vec![append])
+}
+
+/// Returns the path of the last segment, after a check of its format.
+fn last_segment(disk: &SimDisk, format: Format) -> PathBuf {
+    const VERSION_OFFSET: u64 = 16;
+    let path = segment(count_segments(disk) as u64);
+    let mut version = [0; 4];
+    let file = disk.open(&path).unwrap();
+    file.read_at(VERSION_OFFSET, &mut version).unwrap();
+    assert_eq!(u32::from_le_bytes(version), format as u32);
+    path
+}
+
 /// The first life. The directory does not exist yet.
-fn first_life() -> Vec<Step> {
+fn first_life(format: Format) -> Vec<Step> {
     vec![
         one(1, Some((1, 1)), (1, 1), 0, 0),
         Step::Peer(2, "second"),
-        one(2, None, (1, 1), 3, 90),
+        first_entries(format),
         one(3, None, (4, 1), 2, 900),
         Step::Peer(3, "third"),
         // Supersedes the last entry by a shorter one.
@@ -278,6 +313,8 @@ impl Lives {
             recovered,
             lock,
         } = started;
+        // A full disk has opened, but needs space for the new writes.
+        disk.set_capacity(None);
         // Everything that was found or written by now must stay.
         let mut now = expected.clone();
         now.identity = Some(identity);
@@ -369,13 +406,14 @@ impl Lives {
     }
 
     /// Runs all lives.
-    fn all(&mut self) {
+    fn all(&mut self, format: Format) {
         let new = SimDisk::new();
         let nothing = Expected::default();
-        let first = first_life();
+        let first = first_life(format);
         self.crash_everywhere("first life", &new, &first, &nothing);
 
         let (disk, expected) = self.killed(&new, &first, &nothing);
+        last_segment(&disk, format);
         let shown = expected.durable.with(&expected.open);
         let second = later_life(shown.last().1, 6);
         self.crash_everywhere("after a kill", &disk, &second, &expected);
@@ -429,9 +467,19 @@ fn small_segments() -> Lives {
 
 #[test]
 #[ignore = "slow: CI runs it"]
-fn no_crash_loses_acknowledged_data_or_adds_other_data() {
+fn no_crash_loses_acknowledged_data_or_adds_other_data_in_format_1() {
+    crash_in_all_lives(Format::One);
+}
+
+#[test]
+#[ignore = "slow: CI runs it"]
+fn no_crash_loses_acknowledged_data_or_adds_other_data_in_format_2() {
+    crash_in_all_lives(Format::Two);
+}
+
+fn crash_in_all_lives(format: Format) {
     let mut lives = small_segments();
-    lives.all();
+    lives.all(format);
     let tally = lives.tally;
     println!("{tally:?}");
     assert!(tally.points > 500 && tally.states > 5000, "{tally:?}");
@@ -457,4 +505,103 @@ fn no_crash_loses_acknowledged_data_in_large_batches() {
     println!("{tally:?}");
     assert!(tally.states > 4000, "{tally:?}");
     assert!(tally.sampled > 0, "{tally:?}");
+}
+
+/// Votes fill the last segment of a full disk up to its last bytes, so the file may end directly after a batch.
+#[test]
+fn no_crash_on_a_full_disk_looks_like_a_file_that_is_cut_short() {
+    const VOTE_BATCH_BYTES: usize = 49;
+    for format in [Format::One, Format::Two] {
+        let mut lives = small_segments();
+        let start = Arc::new(SimDisk::new());
+        let expected = live(
+            &start,
+            &lives.options,
+            &first_life(format),
+            Expected::default(),
+        );
+        let path = last_segment(&start, format);
+        let mut is_filled_exactly = false;
+        // The entry's length decides how many bytes the last vote leaves.
+        for bytes in 0..VOTE_BATCH_BYTES {
+            let mut disk = Arc::new(start.fork());
+            disk.set_capacity(disk.used());
+            let mut entry = append(1, None, (expected.durable.last().1 + 1, 5), 1, 0);
+            entry.entries[0].payload = Payload::Command(vec![7; bytes].into());
+            let script = [Step::Append(vec![entry])];
+            let mut expected = live(&disk, &lives.options, &script, expected.clone());
+            let mut last_vote = None;
+            for term in 6.. {
+                let vote = append(1, Some((term, 2)), (0, 0), 0, 0);
+                let after = Arc::new(disk.fork());
+                let (mut log, _) = open(&after, &lives.options).unwrap();
+                if log.append(vec![vote.clone()]).unwrap().hard_state_through == 0 {
+                    break;
+                }
+                last_vote = Some((disk, expected.clone(), vote.clone()));
+                expected.durable.apply(&vote);
+                disk = after;
+            }
+            let file = disk.open(&path).unwrap();
+            let mut last_bytes = [0; 8];
+            file.read_at(file.len().unwrap() - 8, &mut last_bytes)
+                .unwrap();
+            is_filled_exactly |= u64::from_le_bytes(last_bytes) == 2;
+
+            let (before, expected, vote) = last_vote.expect("the reserve takes votes");
+            lives.crash_everywhere(
+                "the last vote",
+                &before,
+                &[Step::Append(vec![vote])],
+                &expected,
+            );
+        }
+        assert!(
+            is_filled_exactly && lives.tally.cut > 0,
+            "{:?}",
+            lives.tally
+        );
+    }
+}
+
+#[test]
+fn a_file_that_is_cut_short_opens_only_after_it_is_padded() {
+    for format in [Format::One, Format::Two] {
+        let options = small_segments().options;
+        let whole = Arc::new(SimDisk::new());
+        let mut script = first_life(format);
+        // A file may end after a batch that has only a vote.
+        script
+            .retain(|step| !matches!(step, Step::Append(appends) if appends[0].entries.is_empty()));
+        let mut models = vec![Model::default()];
+        for step in &script {
+            if let Step::Append(appends) = step {
+                models.push(models[models.len() - 1].with(appends));
+            }
+        }
+        live(&whole, &options, &script, Expected::default());
+        let path = last_segment(&whole, format);
+        let file = whole.open(&path).unwrap();
+        let mut bytes = vec![0; usize::try_from(file.len().unwrap()).unwrap()];
+        file.read_at(0, &mut bytes).unwrap();
+        let batches_end = bytes.iter().rposition(|byte| *byte != 0).unwrap() + 1;
+
+        // The segment's header takes 512 bytes.
+        for length in 512..=batches_end {
+            let disk = Arc::new(whole.fork());
+            disk.remove(&path).unwrap();
+            let file = disk.create(&path).unwrap();
+            file.write_at(0, &bytes[..length]).unwrap();
+            let Err(LogError::CutShort { padding_bytes, .. }) = open(&disk, &options) else {
+                panic!("{format:?}: the first {length} bytes are not refused");
+            };
+            assert_eq!(file.len().unwrap(), length as u64);
+            file.allocate(length as u64 + padding_bytes).unwrap();
+            let (log, recovered) = open(&disk, &options).unwrap();
+            let found = Model::found(&recovered.restored, &log.reader());
+            let position = models.iter().position(|model| *model == found);
+            let is_whole = position.expect("it has whole appends") == models.len() - 1;
+            assert_eq!(is_whole, length == batches_end, "{format:?} at {length}");
+        }
+    }
 }

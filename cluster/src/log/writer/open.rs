@@ -24,8 +24,8 @@ impl Log {
     ///
     /// # Errors
     /// [`LogError::Missing`] if there is neither a log nor `bootstrap`; [`LogError::Corrupt`] if
-    /// durable bytes have changed since they were written; [`LogError::Later`] if a later version
-    /// wrote the log; or an error of the system.
+    /// durable bytes have changed since they were written; [`LogError::CutShort`] if the last file lacks its
+    /// end; [`LogError::Later`] if a later version wrote the log; or an error of the system.
     pub fn open(
         disk: Arc<dyn Disk>,
         dir: &Path,

@@ -151,11 +151,12 @@ impl Model {
     }
 
     pub(crate) fn configuration(&self) -> Configuration {
-        let newest = self.entries.iter().rev().find_map(|e| match &e.payload {
-            Payload::Configuration(configuration) => Some(configuration.clone()),
-            _ => None,
-        });
-        newest.unwrap_or_else(|| configuration(3))
+        let newest = self
+            .entries
+            .iter()
+            .rev()
+            .find_map(|entry| entry.payload.members());
+        newest.map_or_else(|| configuration(3), |members| members.configuration)
     }
 
     pub(crate) fn check(&self, restored: &Restored, reader: &LogReader, tail_bytes: usize) {
