@@ -75,8 +75,9 @@ class Page:
     def lacks(self, replica: int, text: str) -> None:
         assert text not in self.text(f"#replica-{replica} .messages"), f"replica {replica} has {text!r}"
 
-    def send(self, replica: int, text: str) -> None:
-        self.browser.value(f"document.querySelector('#to').value = '{replica}'")
+    def send(self, replica: int | None, text: str) -> None:
+        """Sends to a replica, or else to the leader."""
+        self.browser.value(f"document.querySelector('#to').value = '{replica or ''}'")
         self.enter("#body", text)
 
     def split_off(self, group: set[int]) -> None:
@@ -130,6 +131,20 @@ class Page:
                 wrong = self.browser.ask("contrast()")["wrong"]
                 assert not wrong, wrong
         self.browser.look(1280, height=720)
+
+    def value_of(self, selector: str) -> str:
+        return str(self.browser.value(f"document.querySelector({json.dumps(selector)}).value"))
+
+    def texts(self, selector: str) -> list[str]:
+        return list(
+            self.browser.value(f"[...document.querySelectorAll({json.dumps(selector)})].map((it) => it.textContent)")
+        )
+
+    def load(self, address: str) -> None:
+        """Loads the page anew, even if it is open. The tab stays the same."""
+        self.has_thrown_nothing()
+        self.browser.open("about:blank")
+        self.browser.open(address)
 
     def has_thrown_nothing(self) -> None:
         thrown = [event for event in self.browser.events if event["method"] == "Runtime.exceptionThrown"]
@@ -213,11 +228,20 @@ def strand_an_entry(page: Page, address: str, everyone: set[int]) -> tuple[int, 
         if all(page.browser.value(f"!!document.querySelector('#replica-{it} .uncommitted')") for it in group):
             return leader, group
         # The message must not wait in the page until the links work again.
-        page.browser.open("about:blank")
-        page.browser.open(address)
+        page.load(address)
         page.wait_for_text(f"#replica-{leader} .role", "partitioned")
         page.enter("#heal")
     raise AssertionError("the leader never took a message after the split")
+
+
+def send_as_another_client(page: Page, replica: int, text: str) -> None:
+    """Sends under the page's name and to its room, with the requests that a second tab would make."""
+    status = page.browser.value(f"""(async () => {{
+        const {{ join, reach, send }} = await import("/send.js");
+        const [user, room] = ["#user", "#room"].map((field) => document.querySelector(field).value);
+        return (await send(await reach({replica}), await join(user, room), {json.dumps(text)})).status;
+    }})()""")
+    assert status == 201, status
 
 
 def split(page: Page, address: str, pictures: Path | None) -> None:
@@ -247,15 +271,20 @@ def split(page: Page, address: str, pictures: Path | None) -> None:
     for committed in (index, index + 1):
         page.has_entry(majority, committed, new_term, ":not(.uncommitted)")
     page.views("split", pictures)
+    # The same author and text must not pass for the stranded message.
+    send_as_another_client(page, voter, "to the minority")
 
     page.enter("#heal")
     page.has(everyone, "to the majority")
     page.has_entry(everyone, index, new_term, ":not(.uncommitted)")
     page.has_entry(minority, index, new_term, ".replaced")
     for replica in minority:
-        page.lacks(replica, "to the minority")
+        page.has({replica}, "to the minority")
+        assert page.texts(f"#replica-{replica} .messages bdi")[-2:] == ["to the majority", "to the minority"]
         page.wait_for_text("#events", f"Replica {replica} discards 1 entry of term {old_term}.")
     page.wait_for_text("#events", "“to the minority” is lost")
+    assert "committed after all" not in page.text("#events")
+    assert page.texts("#unsent button") == ["to the minority"]
     if pictures:
         page.views("healed", pictures)
 
@@ -276,7 +305,10 @@ def slow_motion(page: Page, pictures: Path | None) -> None:
     page.wait("document.querySelectorAll('.follower .timer:not([hidden])').length === 4")
     assert set(page.timers()) == everyone - {leader}
     page.press("kill", leader)
-    page.wait_for_text("#summary", "No leader")
+    page.wait_for_text("#summary", "No leader. Running: 4 of 5. Election timeout")
+    words = ["one", "two", "three", "four", "five"]
+    for word in words:
+        page.send(None, word)
     # While heartbeats come, no timer falls much below 5 s.
     until = time.monotonic() + TIMEOUT
     highest = left = page.timers()
@@ -288,6 +320,9 @@ def slow_motion(page: Page, pictures: Path | None) -> None:
     if pictures:
         page.views("timers", pictures)
     page.press("restart", leader)
+    page.has(everyone, "five")
+    for replica in everyone:
+        assert page.texts(f"#replica-{replica} .messages bdi")[-5:] == words
 
 
 def commit_late(page: Page) -> None:
@@ -305,6 +340,70 @@ def commit_late(page: Page) -> None:
     page.press("resume", paused[0])
     page.wait_for_text("#events", "“late” is committed after all")
     page.has({leader, paused[0]}, "late")
+    page.has_thrown_nothing()
+
+
+def lose_the_majority(page: Page, address: str, pictures: Path | None) -> None:
+    """Pauses one of five replicas and isolates two. Then reloads, sends, and changes the room."""
+    everyone = {1, 2, 3, 4, 5}
+    page.load(address)
+    page.enter("#user", "ada")
+    page.enter("#room", "garden")
+    page.enter("#body", "in the garden")
+    page.has(everyone, "ada in the garden")
+    page.press("pause", 1)
+    page.wait_for_text("#summary", "Running: 4 of 5. Election timeout")
+    for replica in (2, 3):
+        page.press("cut-off", replica)
+    page.wait_for_text("#summary", "No leader. Running: 4 of 5. No majority is connected.")
+
+    page.load(address)
+    assert (page.value_of("#user"), page.value_of("#room")) == ("ada", "garden")
+    page.has(everyone - {1}, "ada in the garden")
+    page.has({1}, "the replica does not respond")
+    page.press("restart", 2)
+    page.has({2}, "it has applied no entry since its start")
+
+    texts = ["first try", "second try, with more text than a notice quotes"]
+    for text in texts:
+        page.enter("#body", text)
+    for quoted in ("“first try”", "“second try, with more te…”"):
+        page.wait_for_text("#events", f"{quoted} was not sent: there is no leader")
+    assert page.texts("#unsent button") == texts
+    page.views("no-majority", pictures)
+
+    page.enter("#room", "kitchen")
+    page.has({3, 4, 5}, "no replica has the room “kitchen” yet")
+    page.lacks(4, "in the garden")
+    # The page must join the room even after this attempt has failed.
+    page.wait("document.querySelector('#notice').textContent.startsWith('There is no leader')")
+    page.press("resume", 1)
+    page.enter("#heal")
+    page.has(everyone, "None in this room")
+    page.enter("#unsent button")
+    page.enter("#body")
+    page.has(everyone, "ada first try")
+    assert page.texts("#replica-4 .messages bdi") == texts[:1] and page.texts("#unsent button") == texts[1:]
+    # The next start must know the name "ada" although no page joins with it.
+    page.enter("#user", "grace")
+    page.enter("#load")
+    page.wait_for_text("#rates", "at 100 sends/s")
+
+
+def be_disconnected(page: Page, pictures: Path | None) -> None:
+    """After the command has stopped, the page shows no live state."""
+    page.wait_for_text("#summary", "Not connected")
+    assert not page.texts("article, #links *, #group *"), "replicas are still shown"
+    assert (page.text("#rates"), page.text("#load")) == ("is off", "Start load")
+    if pictures:
+        page.views("stopped", pictures)
+
+
+def continue_the_chat(page: Page, address: str) -> None:
+    page.load(address)
+    page.enter("#user", "grace")
+    page.enter("#room", "garden")
+    page.has({1, 2, 3, 4, 5}, "ada in the garden")
     page.has_thrown_nothing()
 
 
@@ -397,6 +496,12 @@ def main() -> None:
             with cluster(arguments.telegraft) as address:
                 use(page, address, arguments.screenshots)
                 be_refused(page, address)
+            stored = ("--replicas=5", f"--data-dir={profile}/data")
+            with cluster(arguments.telegraft, *stored) as address:
+                lose_the_majority(page, address, arguments.screenshots)
+            be_disconnected(page, arguments.screenshots)
+            with cluster(arguments.telegraft, *stored) as address:
+                continue_the_chat(page, address)
         finally:
             page.browser.close()
     print("check-page: all holds")

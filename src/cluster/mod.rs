@@ -8,7 +8,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use page::Page;
+use page::{Names, Page};
 use supervisor::{Speed, Supervisor};
 use telegraft_cluster::http::Origin;
 use telegraft_cluster::local::{Links, LocalCluster, LocalOptions, Replica};
@@ -74,7 +74,7 @@ pub(crate) struct Args {
     replicas: u8,
     /// Data directory [default: a temporary one].
     ///
-    /// A cluster that restarts with the same directory keeps its data.
+    /// A cluster that restarts with the same directory keeps its data. A new cluster needs an empty or missing directory.
     #[arg(long, value_name = "DIR", help_heading = heading::CLUSTER)]
     data_dir: Option<PathBuf>,
     /// Whether replicas fsync a write before acknowledging it.
@@ -180,7 +180,7 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         ]
         .concat(),
         needs_only_majority: true,
-        ..LocalOptions::new(args::binary()?, data_dir)
+        ..LocalOptions::new(args::binary()?, &data_dir)
     };
     let speed = Speed::new(options.arguments.clone(), timeout);
     if !args.quiet && timeout.longest() > NOTICEABLE_TIMEOUT {
@@ -208,9 +208,6 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         // Release the process, or its exit status would fail the cluster's stop.
         cluster.kill(*id).await?;
     }
-    for id in cluster.removed_voters_at_start() {
-        say!("{}", removed_voter_advice(*id, &running, args));
-    }
     if !cluster.retired_at_start().is_empty() {
         say!("{}", retirement_notice(&cluster, &running, args));
     }
@@ -219,6 +216,9 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     }
     if !args.quiet {
         say!("Ctrl-C stops the cluster.");
+        if args.data_dir.is_none() {
+            say!("Its messages are deleted then. To keep them, start it with --data-dir DIR.");
+        }
     }
 
     let (actions, action_queue) = mpsc::channel(MAX_QUEUED_ACTIONS);
@@ -232,10 +232,11 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         supervisor.record_exit(id);
     }
     let serving = async {
-        match page {
-            Some(page) => page.serve(actions, view).await,
-            None => std::future::pending().await,
-        }
+        let (Some(page), Some(replica)) = (page, running.first()) else {
+            return std::future::pending().await;
+        };
+        let names = Names::load(&data_dir, &replica.url).await;
+        page.serve(actions, view, names).await
     };
     let supervised = tokio::select! {
         () = interrupts.next() => Ok(()),
@@ -261,15 +262,6 @@ fn replacement_advice(id: u64, running: &[Replica], args: &Args) -> String {
     )
 }
 
-/// Says how to replace a founder that an earlier cluster has removed.
-fn removed_voter_advice(id: u64, running: &[Replica], args: &Args) -> String {
-    let command = admin_command(&format!("replace {id}"), running, args);
-    format!(
-        "⚠ Replica {id} is a voter again, but never starts: it was removed earlier, and no id is used twice. It counts as a \
-         failed replica until you replace it. To do so, run in another terminal:\n  {command}"
-    )
-}
-
 /// Names the replicas that the start has retired, and says how to add new ones.
 fn retirement_notice(cluster: &LocalCluster, running: &[Replica], args: &Args) -> String {
     let ids: Vec<String> = cluster
@@ -277,16 +269,12 @@ fn retirement_notice(cluster: &LocalCluster, running: &[Replica], args: &Args) -
         .iter()
         .map(u64::to_string)
         .collect();
-    let notice = format!(
-        "These replicas are not members any more, and will not be started again: {}. Any files that they left are kept.",
-        ids.join(", ")
-    );
-    // Beside a voter that never starts, a new one would only enlarge the majority.
-    if !cluster.removed_voters_at_start().is_empty() {
-        return notice;
-    }
-    let command = admin_command("add", running, args);
-    format!("{notice} For each new replica, run in another terminal:\n  {command}")
+    format!(
+        "These replicas are not members any more, and will not be started again: {}. Any files that they left are kept. \
+         For each new replica, run in another terminal:\n  {}",
+        ids.join(", "),
+        admin_command("add", running, args)
+    )
 }
 
 /// Returns an `admin` command for the `running` replicas. Its default target may be a replica that does not run.

@@ -1,6 +1,7 @@
 //! Tests restarts of `telegraft cluster --data-dir` after replicas have lost their data.
 
 mod by_hand;
+mod first_start;
 mod restores;
 
 use std::fs::{self, File};
@@ -10,6 +11,7 @@ use std::process::Command;
 
 use rustix::process::Signal;
 use telegraft_cluster::local::{LocalCluster, LocalError, LocalOptions};
+use telegraft_cluster::node::cluster_in;
 use tempfile::TempDir;
 
 use crate::chat::{Chat, Sent};
@@ -135,25 +137,37 @@ impl Stored {
         stop(launched).await;
     }
 
-    /// Lets replicas 1 and 2 lose their data and bootstrap again, while replica 3 and its directory are away.
+    /// Lets replicas 1 and 2 lose their data and bootstrap again with the same id, while replica 3 and its directory are away.
     async fn bootstrap_majority_again(&self) {
+        let cluster_id = cluster_in(&self.replica_dir(3)).expect("it is readable");
         self.empty(1);
         self.empty(2);
         self.move_away(3);
-        let started = self.start_with_slow_replica("exit 1").await;
-        let error = started.expect_err("replica 3 fails").to_string();
-        assert!(error.contains("have not met"), "{error}");
-        assert!(self.replica_dir(1).join("log").exists());
+        // Unlike the command, the library bootstraps every founder.
+        let options = LocalOptions {
+            binary: self.binary_with_slow_replica("exec sleep 600"),
+            cluster_id,
+            ..self.options()
+        };
+        let cluster = LocalCluster::start(options)
+            .await
+            .expect("two of three serve");
+        cluster.kill_all().await.expect("they are killed");
         self.put_back(&[3]);
     }
 
-    /// Starts the cluster as the command does. Replica 3 first runs the shell command `delay`, as if its log were long.
-    async fn start_with_slow_replica(&self, delay: &str) -> Result<LocalCluster, LocalError> {
+    /// Returns a binary with which replica 3 first runs the shell command `delay`, as if its log were long.
+    fn binary_with_slow_replica(&self, delay: &str) -> PathBuf {
         let text = format!("#!/bin/sh\n[ \"$3\" = 3 ] && {delay}\nexec '{BINARY}' \"$@\"\n");
         let binary = self.dir.path().join("slow");
         install(file(self.dir.path(), "slow.sh", &text), &binary);
+        binary
+    }
+
+    /// Starts the cluster as the command does, with [`Stored::binary_with_slow_replica`].
+    async fn start_with_slow_replica(&self, delay: &str) -> Result<LocalCluster, LocalError> {
         LocalCluster::start(LocalOptions {
-            binary,
+            binary: self.binary_with_slow_replica(delay),
             needs_only_majority: true,
             ..self.options()
         })
@@ -313,7 +327,11 @@ async fn emptied_replicas_wait_for_a_replica_that_finds_its_corruption_late() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_majority_with_its_data_does_not_wait_for_a_slow_replica() {
-    let stored = Stored::stopped().await;
+    let mut stored = Stored::stopped().await;
+    // After a run without it, replica 3 does not have the newest log, for which the start would wait.
+    stored.move_away(3);
+    stop(stored.serves_with(&[1, 2]).await).await;
+    stored.put_back(&[3]);
     let starting = stored.start_with_slow_replica("exec sleep 600");
     // The start's own time limit would end the wait later than this one.
     let started = tokio::time::timeout(TIMEOUT, starting).await;
@@ -443,29 +461,6 @@ async fn emptied_members_do_not_bootstrap_beside_the_directory_of_a_removed_repl
     stored.refuses_to_start().await.says(&["No majority"]);
     assert!(!stored.replica_dir(1).exists() && !stored.replica_dir(2).exists());
     assert_eq!(fs::read(&layout).expect("it exists"), before);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_removed_founder_does_not_bootstrap_after_all_directories_were_lost() {
-    let (stored, launched) = Stored::running().await;
-    let remove = ["admin", "remove", "3", "--target", &launched.targets()];
-    run(&remove).await.exits_with(0);
-    stored.wait_until_removed(3).await;
-    stop(launched).await;
-    for id in 1..=3 {
-        stored.empty(id);
-    }
-    // The second start finds logs that list all founders.
-    for _ in 0..2 {
-        let options = LocalOptions {
-            needs_only_majority: true,
-            ..stored.options()
-        };
-        let started = LocalCluster::start(options).await;
-        let cluster = started.expect("it starts");
-        cluster.kill_all().await.expect("they are killed");
-        assert!(!stored.replica_dir(3).exists());
-    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

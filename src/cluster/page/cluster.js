@@ -32,6 +32,17 @@ export function areLinked(one, other) {
   return one.id === other.id || (!one.is_cut_off && !other.is_cut_off && one.is_split_off === other.is_split_off);
 }
 
+/** @type {(status: Status) => number[]} */
+export const votersOf = (status) => status.members.filter((member) => member.voter).map((member) => member.id);
+
+/** Counts the `voters` that run and are linked to `replica`, including itself. A voter that the user has started with
+ * `telegraft node` counts, because the launcher does not know its state.
+ * @type {(replica: Replica, voters: number[]) => number} */
+export function countReached(replica, voters) {
+  const unreached = state.cluster.replicas.filter((it) => it.process !== "running" || !areLinked(it, replica));
+  return voters.filter((voter) => unreached.every((it) => it.id !== voter)).length;
+}
+
 /** @type {(ms: number) => Promise<void>} */
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 

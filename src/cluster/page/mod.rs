@@ -5,14 +5,15 @@
 //! | `GET /`, and the other files of this directory | the page, which has no secrets |
 //! | `GET /state` | the replicas and the latest events |
 //! | `POST /do` | carries out an `Action` of `supervisor/orders.rs` |
-//! | `POST /join` | the ids of a user and a room, see `join.rs` |
+//! | `POST /join` | the ids of a user, a room and a session, see `join.rs` |
+//! | `POST /find-room` | the id of a room, even without a leader |
 //!
-//! The last three need the token. The page reads it from the fragment of its address, which
+//! The last four need the token. The page reads it from the fragment of its address, which
 //! browsers do not send.
 
 mod join;
+mod names;
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::io;
 use std::net::Ipv4Addr;
@@ -27,6 +28,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
+pub(super) use names::Names;
 use rand::TryRng as _;
 use rand::rngs::SysRng;
 use serde::de::DeserializeOwned;
@@ -44,7 +46,7 @@ const SCRIPT_TYPE: &str = "text/javascript; charset=utf-8";
 const STYLE_TYPE: &str = "text/css; charset=utf-8";
 
 /// The paths of the files, with their types and contents.
-const FILES: [(&str, &str, &str); 16] = [
+const FILES: [(&str, &str, &str); 18] = [
     ("/", "text/html; charset=utf-8", include_str!("index.html")),
     ("/colours.css", STYLE_TYPE, COLOURS),
     ("/page.css", STYLE_TYPE, include_str!("page.css")),
@@ -56,9 +58,11 @@ const FILES: [(&str, &str, &str); 16] = [
     ("/links.js", SCRIPT_TYPE, include_str!("links.js")),
     ("/load.js", SCRIPT_TYPE, include_str!("load.js")),
     ("/logs.js", SCRIPT_TYPE, include_str!("logs.js")),
+    ("/messages.js", SCRIPT_TYPE, include_str!("messages.js")),
     ("/notice.js", SCRIPT_TYPE, include_str!("notice.js")),
     ("/outcome.js", SCRIPT_TYPE, include_str!("outcome.js")),
     ("/replicas.js", SCRIPT_TYPE, include_str!("replicas.js")),
+    ("/room.js", SCRIPT_TYPE, include_str!("room.js")),
     ("/send.js", SCRIPT_TYPE, include_str!("send.js")),
     ("/sockets.js", SCRIPT_TYPE, include_str!("sockets.js")),
 ];
@@ -72,8 +76,6 @@ const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; st
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(20);
 const MAX_CONNECTIONS: usize = 128;
 const MAX_BODY_BYTES: usize = 4096;
-/// The most users whose names the page knows. The chat has no route from an id to a name.
-const MAX_NAMES: usize = 200;
 
 /// Why a request has failed.
 #[derive(Debug, thiserror::Error)]
@@ -156,12 +158,13 @@ impl Page {
         self,
         actions: mpsc::Sender<ActionRequest>,
         view: watch::Receiver<View>,
+        names: Names,
     ) -> Infallible {
         let server = Arc::new(Server {
             page: self,
             actions,
             view,
-            names: Mutex::default(),
+            names: Mutex::new(names),
         });
         let mut connections = JoinSet::new();
         loop {
@@ -237,8 +240,7 @@ struct Server {
     page: Page,
     actions: mpsc::Sender<ActionRequest>,
     view: watch::Receiver<View>,
-    /// The names of the users who have joined through the page, by their ids.
-    names: Mutex<BTreeMap<u64, String>>,
+    names: Mutex<Names>,
 }
 
 impl Server {
@@ -282,7 +284,7 @@ impl Server {
         let (head, body) = request.into_parts();
         match (head.method, head.uri.path()) {
             (Method::GET, "/state") => {
-                Ok(json!({ "cluster": *self.view.borrow(), "names": *names() }))
+                Ok(json!({ "cluster": *self.view.borrow(), "names": names().by_id }))
             }
             (Method::POST, "/do") => {
                 let (done, outcome) = oneshot::channel();
@@ -296,12 +298,13 @@ impl Server {
                 let wanted: join::JoinRequest = read_json(body).await?;
                 let leader = self.view.borrow().leader_url();
                 let joined = join::join(leader, &wanted).await?;
-                let mut names = names();
-                names.insert(joined.user_id, wanted.user);
-                if names.len() > MAX_NAMES {
-                    names.pop_first();
-                }
+                names().insert(joined.user_id, wanted.user);
                 Ok(json!(joined))
+            }
+            (Method::POST, "/find-room") => {
+                let wanted = read_json(body).await?;
+                let urls = self.view.borrow().responding_urls();
+                Ok(json!({ "room_id": join::find_room(&urls, &wanted).await }))
             }
             _ => Err(Error::NotFound),
         }

@@ -26,11 +26,14 @@ export function tell(text = "") {
   find("#notice").className = "";
 }
 
+/** Turns an error's message into a sentence.
+ * @type {(text: string) => string} */
+export const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`;
+
 /** Shows why something has failed.
  * @type {(error: unknown) => void} */
 export function complain(error) {
-  const text = error instanceof Error ? error.message : String(error);
-  tell(`${text[0].toUpperCase()}${text.slice(1)}.`);
+  tell(sentence(error instanceof Error ? error.message : String(error)));
   find("#notice").className = "warning";
   if (error instanceof PassingError) holds = error.holds;
 }

@@ -1,24 +1,42 @@
 // Polls the launcher, and draws everything that it reports.
 
 import { drawTargets } from "./chat.js";
-import { ask, order, sleep, state } from "./cluster.js";
+import { ask, countReached, order, sleep, state, votersOf } from "./cluster.js";
 import { find, write } from "./dom.js";
 import { drawEvents } from "./events.js";
 import { drawLinks } from "./links.js";
 import { drawChart, stop } from "./load.js";
 import { PassingError, complain, hideOutdatedNotice } from "./notice.js";
 import { drawReplicas } from "./replicas.js";
+import { seekRoom } from "./room.js";
 
 /** @import {Cluster} from "./cluster.js" */
 
 const POLL_MS = 200;
 
-/** @type {(cluster: Cluster) => void} */
-function draw({ replicas, leader, events, election_timeout_ms, is_slow }) {
+/** Whether any running replica reaches a majority of the voters that its log lists.
+ * @type {(cluster: Cluster) => boolean} */
+function hasMajority({ replicas }) {
+  return replicas.some((replica) => {
+    // A replica that is starting has no status yet.
+    const voters = replica.status ? votersOf(replica.status) : replicas.map(({ id }) => id);
+    return replica.process === "running" && 2 * countReached(replica, voters) > voters.length;
+  });
+}
+
+/** @type {(cluster: Cluster) => string} */
+function summarize(cluster) {
+  const { replicas, leader, election_timeout_ms } = cluster;
   const running = replicas.filter((replica) => replica.process === "running").length;
   const who = leader === null ? "No leader" : `Replica ${leader} leads`;
   const timeout = election_timeout_ms.map((ms) => ms / 1000).join("–");
-  write(find("#summary"), `${who}. Running: ${running} of ${replicas.length}. Election timeout: ${timeout} s.`);
+  const outlook = hasMajority(cluster) ? `Election timeout: ${timeout} s` : "No majority is connected";
+  return `${who}. Running: ${running} of ${replicas.length}. ${outlook}.`;
+}
+
+/** @type {(cluster: Cluster, summary: string) => void} */
+function draw({ replicas, events, is_slow }, summary) {
+  write(find("#summary"), summary);
   write(find("#speed"), is_slow ? "Normal speed" : "Slow motion");
   drawTargets(replicas);
   drawReplicas(replicas);
@@ -34,11 +52,14 @@ async function poll() {
       Object.assign(state, await ask("/state"));
       hasFailed = false;
       hideOutdatedNotice();
-      draw(state.cluster);
+      seekRoom();
+      draw(state.cluster, summarize(state.cluster));
     } catch (error) {
       hasFailed = true;
       stop();
-      write(find("#summary"), "Not connected.");
+      // The last known state may be false by now.
+      state.cluster = { ...state.cluster, replicas: [], leader: null, joining: null };
+      draw(state.cluster, "Not connected.");
       complain(new PassingError(/** @type {Error} */ (error).message, () => hasFailed));
     }
   }

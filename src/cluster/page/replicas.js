@@ -1,9 +1,9 @@
 // Draws a row for each replica: its role, its timer, its buttons, its log and its messages.
 
-import { follow } from "./chat.js";
-import { areLinked, order, state } from "./cluster.js";
+import { countReached, order, state, votersOf } from "./cluster.js";
 import { find, grouped, termClass, write } from "./dom.js";
 import { chooseColumns, drawLog, drawRuler } from "./logs.js";
+import { drawMessages } from "./messages.js";
 
 /** @import {Replica, Status} from "./cluster.js" */
 
@@ -26,13 +26,13 @@ function role({ id, process, status, is_cut_off, is_split_off }) {
 }
 
 /** Explains what a replica is waiting for, or else counts its entries.
- * @type {(replica: Replica, replicas: Replica[], last: Status | undefined) => string} */
-function note(replica, replicas, last) {
+ * @type {(replica: Replica, last: Status | undefined) => string} */
+function note(replica, last) {
   const { status } = replica;
   if (!status) return last ? "Last known log." : "";
   if (status.pre_vote) return "It keeps its term until a majority would elect it (pre-vote).";
-  const voters = status.members.filter((member) => member.voter).map((member) => member.id);
-  const reached = replicas.filter((it) => voters.includes(it.id) && it.process === "running" && areLinked(it, replica)).length;
+  const voters = votersOf(status);
+  const reached = countReached(replica, voters);
   if (status.role === "leader" && 2 * reached <= voters.length) {
     return `It reaches ${reached} of ${voters.length} voters, so it cannot commit.`;
   }
@@ -104,10 +104,10 @@ export function drawReplicas(replicas) {
   for (const { replica, element, last } of shown) {
     element.className = look(replica);
     write(find(".role", element), role(replica));
-    write(find(".note", element), note(replica, replicas, last));
+    write(find(".note", element), note(replica, last));
     drawTimer(find(".timer", element), replica);
     drawButtons(element, replica);
     drawLog(find(".log", element), last, columns);
-    follow(find(".messages ol", element), replica);
+    drawMessages(find(".messages", element), replica);
   }
 }

@@ -4,12 +4,11 @@ import { areLinked, ask, sleep, state } from "./cluster.js";
 import { PassingError } from "./notice.js";
 import { socketTo } from "./sockets.js";
 
-/** @import {Status} from "./cluster.js" */
 /** @import {Answer, Socket} from "./sockets.js" */
 
-/** @typedef {{user_id: number, room_id: number}} Joined */
-/** A replica, its open socket, and the status of its leader.
- * @typedef {{id: number, socket: Socket, leader: Status}} Target */
+/** @typedef {{user_id: number, room_id: number, session_id: number}} Joined */
+/** A replica and its open socket.
+ * @typedef {{id: number, socket: Socket}} Target */
 
 /** How long a request waits for its answer. A send waits as long for a leader, besides the time of an election. */
 const TIMEOUT_MS = 5000;
@@ -23,16 +22,17 @@ export function readyTarget(chosen) {
   const itsLeader = replicas.find(({ id }) => id === replica?.status?.leader?.id);
   const socket = socketTo(replica);
   if (!replica || !socket || !itsLeader?.status || !areLinked(replica, itsLeader)) return undefined;
-  return { id: replica.id, socket, leader: itsLeader.status };
+  return { id: replica.id, socket };
 }
 
-/** Waits until the chosen replica, or else the leader, can take a send.
- * @type {(chosen?: number) => Promise<Target>} */
-export async function reach(chosen) {
-  const until = performance.now() + TIMEOUT_MS + state.cluster.election_timeout_ms[1];
-  for (; performance.now() < until; await sleep(50)) {
+/** Waits until the chosen replica, or else the leader, can take a send. The time limit counts from `since`.
+ * @type {(chosen?: number, since?: number) => Promise<Target>} */
+export async function reach(chosen, since = performance.now()) {
+  const until = since + TIMEOUT_MS + state.cluster.election_timeout_ms[1];
+  for (; ; await sleep(50)) {
     const target = readyTarget(chosen);
     if (target) return target;
+    if (performance.now() >= until) break;
   }
   const noLeader = "there is no leader. A majority must be up and connected";
   const why = chosen === undefined ? noLeader : `replica ${chosen} is not running, or cannot reach a leader`;
@@ -41,7 +41,7 @@ export async function reach(chosen) {
 
 /** Makes a request once, and returns the answer.
  * @type {(target: Target, fields: {op: string} & Record<string, unknown>) => Promise<Answer>} */
-export function request({ socket }, fields) {
+function request({ socket }, fields) {
   return new Promise((done) => {
     /** @type {(answer: Answer) => void} */
     const take = (answer) => {
@@ -54,8 +54,8 @@ export function request({ socket }, fields) {
   });
 }
 
-/** @type {(target: Target, joined: Joined, body: string) => Promise<Answer>} */
-export const send = (target, { user_id, room_id }, body) => request(target, { op: "send", room_id, author: user_id, body });
+/** @type {(target: Target, joined: Joined, body: string, key?: string) => Promise<Answer>} */
+export const send = (target, { user_id, room_id }, body, key) => request(target, { op: "send", room_id, author: user_id, body, key });
 
 /** @type {(user: string, room: string) => Promise<Joined>} */
 export async function join(user, room) {

@@ -47,6 +47,15 @@ impl View {
         Some((&leader.url, leader.status.as_ref()?))
     }
 
+    /// The addresses of the replicas that have answered the last poll.
+    pub(in crate::cluster) fn responding_urls(&self) -> Vec<String> {
+        let responding = self
+            .replicas
+            .iter()
+            .filter(|replica| replica.status.is_some());
+        responding.map(|replica| replica.url.clone()).collect()
+    }
+
     pub(in crate::cluster) fn leader_url(&self) -> Option<String> {
         self.leader().map(|(url, _)| url.to_owned())
     }

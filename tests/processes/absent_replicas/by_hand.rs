@@ -83,3 +83,26 @@ async fn under_such_a_leader_a_lost_replica_is_named_and_the_advice_replaces_it(
     .await;
     stop(launched).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_command_leaves_a_stopped_learner_to_its_user() {
+    let (mut stored, launched) = Stored::running().await;
+    let admin = async |action: &str| {
+        let command = format!("admin {action} --target {}", launched.targets());
+        run(&command.split(' ').collect::<Vec<_>>())
+            .await
+            .exits_with(0);
+    };
+    let mut learner = Replica::new(4, Path::new(BINARY), stored.dir.path().join("own"));
+    learner.set_options(&["--join", &launched.replicas[0].url]);
+    learner.start().await;
+    admin(&format!("add-learner 4 --peer {}", learner.peer())).await;
+    learner.becomes_ready().await;
+    learner.stop().await;
+    // The command has looked at the stopped learner by the time that it has followed this change.
+    admin("remove 3").await;
+    stored.wait_until_removed(3).await;
+    stop(launched).await;
+    assert!(!stored.replica_dir(4).with_extension("log").exists());
+    stop(stored.serves_with(&[1, 2]).await).await;
+}

@@ -7,9 +7,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::SystemTime;
 
-use super::{Stored, stop, urls};
-use crate::chat::{Chat, get, http};
-use crate::harness::BINARY;
+use telegraft_cluster::node::cluster_in;
+
+use super::{Stored, log_has, stop};
+use crate::damage::find;
+use crate::harness::{BINARY, until};
 use crate::launched::Launched;
 use crate::runs::{Ended, Running, run};
 
@@ -159,31 +161,22 @@ async fn a_backup_that_was_not_recovered_is_refused_and_the_advice_recovers_it()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_any_directory_the_cluster_starts_and_warns_of_its_empty_chat() {
-    let mut stored = Stored::stopped().await;
-    stored.replace(&[1, 2, 3], 3).await;
-    for id in 1..=4 {
+async fn without_any_directory_the_start_is_refused_and_a_fresh_one_has_another_id() {
+    let stored = Stored::stopped().await;
+    let cluster_id = || cluster_in(&stored.replica_dir(1)).expect("it is readable");
+    let earlier_id = cluster_id();
+    for id in 1..=3 {
         stored.empty(id);
     }
-    let stderr = fs::File::create(stored.dir.path().join("stderr")).expect("it is created");
-    let arguments = ["--data-dir", &stored.data_dir()];
-    let launched = Launched::start_replicas(2, &arguments, stderr.into()).await;
-    assert_says(&stored.stderr(), "⚠ The cluster starts with an empty chat");
-    let user = format!("{}/v1/users?name=ada", launched.replicas[0].url);
-    assert_eq!(get(&http(), &user).await.expect("it responds").status, 404);
-    stored.chat = Chat::new(urls(&launched)).await;
-    stored.sent.clear();
-    stop(launched).await;
-    assert_says(&stored.stderr(), "telegraft admin replace 3 --target");
-    assert!(!stored.stderr().contains("admin add"));
+    let refused = stored.refuses_twice().await;
+    refused.says(&["It holds: cluster.json, node-1.log, node-2.log, node-3.log."]);
 
-    // Each start names the removed founder, until it is replaced.
-    let launched = stored.serves_with(&[1, 2]).await;
-    stored.follow_advice().await;
-    assert_says(&stored.stderr(), "⚠ Replica 3 is a voter again");
-    assert!(!stored.stderr().contains("empty chat"));
-    stop(launched).await;
-    assert!(!stored.serves_twice(&[1, 2, 5]).await.contains('⚠'));
+    let data_dir = PathBuf::from(stored.data_dir());
+    fs::remove_dir_all(&data_dir).expect("it exists");
+    fs::create_dir_all(data_dir.join("lost+found")).expect("it is created");
+    fs::write(data_dir.join(".DS_Store"), "").expect("it is writable");
+    stop(Launched::start(&["--data-dir", &stored.data_dir()]).await).await;
+    assert!(cluster_id().is_some() && cluster_id() != earlier_id);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -237,29 +230,73 @@ async fn founders_that_have_bootstrapped_again_are_refused_beside_an_original_di
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restored_majority_is_refused_beside_a_newer_log_and_the_advice_keeps_all_messages() {
+async fn the_newest_log_wins_against_a_majority_of_older_copies() {
     let mut stored = Stored::stopped().await;
     for id in [1, 2] {
         stored.back_up(id);
         let copy = stored.dir.path().join(format!("old-{id}"));
         fs::rename(stored.dir.path().join("backup"), copy).expect("it exists");
     }
-    stored.serves_twice(&[1, 2, 3]).await;
+    let launched = stored.serves_with(&[1, 2, 3]).await;
+    stored.send("after the copies").await;
+    until("replica 3 has stored the message", async || {
+        log_has(&stored.replica_dir(3), "after the copies").then_some(())
+    })
+    .await;
+    stop(launched).await;
     stored.put_back(&[1, 2]);
-    let refused = stored.refuses_twice().await.says(&["older copies"]);
-    follow(&refused, "recover from node-3").await;
-    stored.serves_twice(&[3]).await;
+    // The delay gives the copies the time to elect one of themselves, if both run.
+    let started = stored.start_with_slow_replica("sleep 3").await;
+    let cluster = started.expect("it starts");
+    stored.chat.holds_exactly(&stored.sent).await;
+    cluster.stop().await.expect("it stops");
+    stop(stored.serves_with(&[1, 2, 3]).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_empty_chat_names_the_logs_that_lie_in_the_wrong_place() {
+async fn a_backup_in_the_wrong_place_is_refused_and_named() {
     let stored = Stored::stopped().await;
-    let [one, two, _] = [1, 2, 3].map(|id| stored.move_away(id));
-    fs::create_dir(stored.replica_dir(1)).expect("it is created");
+    let [one, two, three] = [1, 2, 3].map(|id| stored.move_away(id));
+    fs::remove_dir_all(stored.data_dir()).expect("it exists");
+    fs::create_dir_all(stored.replica_dir(1)).expect("it is created");
     fs::rename(one, stored.replica_dir(1).join("node-1")).expect("it exists");
     fs::rename(two, stored.replica_dir(2).with_extension("bak")).expect("it exists");
-    let stderr = fs::File::create(stored.dir.path().join("stderr")).expect("it is created");
-    stop(Launched::start_with(&["--data-dir", &stored.data_dir()], stderr.into()).await).await;
-    assert_says(&stored.stderr(), "node-1/node-1 holds a replica's log");
-    assert_says(&stored.stderr(), "node-2.bak holds a replica's log");
+    let refused = stored.refuses_twice().await;
+    refused.says(&[
+        "It holds: node-1, node-2.bak.",
+        "To start afresh",
+        "restore a backup",
+    ]);
+
+    fs::remove_dir_all(stored.data_dir()).expect("it exists");
+    fs::rename(three, stored.data_dir()).expect("it exists");
+    stored.refuses_twice().await.says(&["identity.json"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn recover_refuses_a_log_that_is_cut_short_until_the_advice_has_padded_it() {
+    let mut stored = Stored::stopped().await;
+    stored.empty(1);
+    stored.empty(3);
+    let (segment, offset) = find(&stored.replica_dir(2), "third message", false);
+    let file = fs::OpenOptions::new().write(true).open(segment);
+    file.and_then(|file| file.set_len(offset as u64))
+        .expect("it is writable");
+    stored.refuses_twice().await.says(&["is cut short"]);
+
+    let before = modification_times(stored.dir.path());
+    let directory = stored.replica_dir(2).display().to_string();
+    let dry_run = run(&["recover", "--data-dir", &directory])
+        .await
+        .exits_with(1);
+    let refused = run(&["recover", "--data-dir", &directory, "--yes"])
+        .await
+        .exits_with(1);
+    assert_eq!(dry_run.stderr, refused.stderr);
+    assert_eq!(modification_times(stored.dir.path()), before);
+
+    follow(&refused, "pad the file with zeros").await;
+    stored.recover(2).await;
+    stored.sent.pop();
+    stored.serves_twice(&[2]).await;
 }

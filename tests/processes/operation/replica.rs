@@ -106,7 +106,7 @@ impl Replica {
     }
 
     /// Stops the replica cleanly.
-    pub(super) async fn stop(&mut self) {
+    pub(crate) async fn stop(&mut self) {
         self.signal(Signal::TERM);
         self.ended().await.exits_with(0);
     }

@@ -28,13 +28,8 @@ impl LocalCluster {
         &self.withheld_at_start
     }
 
-    /// The voters that never start, because an earlier cluster in this directory has removed them.
-    pub fn removed_voters_at_start(&self) -> &[NodeId] {
-        &self.removed_voters_at_start
-    }
-
     /// The peers of which the data directory of replica `id` has a readable record.
-    fn met_by(&self, id: NodeId) -> Vec<NodeId> {
+    pub(super) fn met_by(&self, id: NodeId) -> Vec<NodeId> {
         let directory = layout::replica_dir(&self.options.data_dir, id);
         let known = KnownPeers::load(Arc::new(FsDisk), &directory);
         known.map_or(Vec::new(), |known| {

@@ -60,6 +60,11 @@ impl LocalCluster {
             else {
                 continue;
             };
+            // A learner that has run before has a directory elsewhere, and its user may only be restarting it.
+            let mut ours = self.members.iter().map(|ours| ours.replica.id);
+            if member.url.is_some() || ours.any(|ours| self.met_by(ours).contains(&member.id)) {
+                continue;
+            }
             // If the port is taken, somebody else has started the replica.
             if let Some(peer_listen) = PortLease::take(LOOPBACK, address.port())? {
                 let PortPair { listen, .. } = self.free_ports()?;

@@ -4,7 +4,7 @@
 //! ones.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::net::SocketAddr;
@@ -16,6 +16,8 @@ use super::LocalError;
 use crate::raft::NodeId;
 
 const FILE: &str = "cluster.json";
+/// The next version of the file, while it is written.
+pub(super) const NEW_FILE: &str = "cluster.json.new";
 const SCHEMA_VERSION: u32 = 1;
 
 #[derive(Deserialize)]
@@ -149,6 +151,26 @@ pub(super) fn replica_dir(dir: &Path, id: NodeId) -> PathBuf {
     dir.join(format!("node-{id}"))
 }
 
+/// The path of the file in `dir` that gets a replica's standard error.
+pub(super) fn stderr_file(dir: &Path, id: NodeId) -> PathBuf {
+    dir.join(format!("node-{id}.log"))
+}
+
+/// The sorted names in `dir` that are content.
+pub(super) fn content(dir: &Path) -> Result<Vec<OsString>, LocalError> {
+    let entries = fs::read_dir(dir).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+    let entries = entries.map_err(LocalError::io(format!("list {}", dir.display())))?;
+    let mut names: Vec<OsString> = entries.iter().map(fs::DirEntry::file_name).collect();
+    names.retain(|name| is_content(name));
+    names.sort();
+    Ok(names)
+}
+
+/// Whether a directory with this entry is not empty. File managers and file systems create the other entries.
+pub(super) fn is_content(name: &OsStr) -> bool {
+    !name.as_encoded_bytes().starts_with(b".") && name != "lost+found"
+}
+
 /// The replica whose data directory has exactly this name.
 pub(super) fn replica_id(name: &OsStr) -> Option<NodeId> {
     let number = name.to_str()?.strip_prefix("node-")?;
@@ -166,7 +188,7 @@ pub(super) struct Addresses {
 /// Writes the file so that it survives a power failure. The replicas' logs survive one too, and
 /// they contain these addresses.
 fn write_durably(dir: &Path, path: &Path, text: &[u8]) -> io::Result<()> {
-    let new = dir.join("cluster.json.new");
+    let new = dir.join(NEW_FILE);
     let mut file = File::create(&new)?;
     file.write_all(text)?;
     file.sync_all()?;

@@ -6,6 +6,7 @@ mod control;
 mod disks;
 mod error;
 mod faults;
+mod first_start;
 mod group;
 mod grow;
 mod layout;
@@ -24,6 +25,7 @@ mod ready;
 mod reservation;
 mod restart;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
 use std::sync::Arc;
@@ -46,12 +48,13 @@ pub use program::{NotReady, Program, become_companion};
 
 use control::{kill, stop_process};
 use disks::SmallDisk;
+use first_start::FirstStart;
 use layout::KnownReplicas;
 use links::{Dialers, FaultLinks, Proxy};
 use namespaces::Network;
 use process::{Process, Scope};
 use reservation::{Assigned, Reservation};
-use restart::Plan;
+use restart::{Plan, StartOrder};
 
 use crate::client::ReplicaClient;
 use crate::env::{BoxFuture, FsDisk};
@@ -99,7 +102,9 @@ pub struct LocalCluster {
     retired_at_start: Vec<NodeId>,
     /// The members that the start has left stopped, because they cannot use their directories.
     withheld_at_start: Vec<NodeId>,
-    removed_voters_at_start: Vec<NodeId>,
+    order: StartOrder,
+    /// The replicas that the start holds back until a leader serves.
+    deferred: BTreeSet<NodeId>,
     /// The numbers of directories that no replica uses. A new replica must not get one as its id.
     unused_ids: Vec<NodeId>,
 }
@@ -132,12 +137,22 @@ impl LocalCluster {
     }
 
     async fn start_replicas(options: LocalOptions) -> Result<Self, LocalError> {
-        let elects_early = options.elects_early
-            && options.system == System::Telegraft
-            && !options.data_dir.exists();
+        let is_new_dir = !options.data_dir.exists();
+        let elects_early =
+            options.elects_early && options.system == System::Telegraft && is_new_dir;
         let mut options = options::absolute(options)?;
+        // Declared before the cluster, so that it is dropped after the replicas have ended.
+        let first_start = if options.needs_only_majority {
+            FirstStart::claim(&mut options, is_new_dir)?
+        } else {
+            None
+        };
+        // A new chat needs all its founders.
+        options.needs_only_majority &= first_start.is_none();
         let assigned = reservation::assign(&options)?;
-        options.needs_only_majority = assigned.plan.is_some();
+        if let Some(plan) = &assigned.plan {
+            options.cluster_id = Some(plan.cluster_id.clone());
+        }
         let is_corrected = assigned.is_corrected;
         let mut cluster = LocalCluster::new(options, assigned, Dialers::default())?;
         if cluster.options.needs_only_majority {
@@ -145,6 +160,13 @@ impl LocalCluster {
         }
         cluster.spawn_all(elects_early)?;
         cluster.wait_until_ready().await?;
+        if let Some(first_start) = first_start {
+            first_start.succeed();
+            // ⚠ A founder that loses its directory from now on would begin an empty chat with the same id.
+            for member in &mut cluster.members {
+                member.may_bootstrap = false;
+            }
+        }
         // Only a start that has succeeded confirms the corrections.
         if is_corrected {
             layout::store(&cluster.options.data_dir, &cluster.known)?;
@@ -226,7 +248,8 @@ impl LocalCluster {
             elsewhere: Vec::new(),
             retired_at_start: plan.retired.into_iter().collect(),
             withheld_at_start: plan.withheld.into_iter().collect(),
-            removed_voters_at_start: plan.removed_voters.into_iter().collect(),
+            deferred: plan.order.deferred(|_| false),
+            order: plan.order,
             unused_ids,
         })
     }
@@ -243,8 +266,20 @@ impl LocalCluster {
     fn spawn_all(&mut self, elects_early: bool) -> Result<(), LocalError> {
         for index in 0..self.members.len() {
             let id = self.members[index].replica.id;
-            if !self.withheld_at_start.contains(&id) {
+            if !self.withheld_at_start.contains(&id) && !self.deferred.contains(&id) {
                 self.spawn_as(index, elects_early && id == 1)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts the deferred replicas, except those that must `still_wait`.
+    fn spawn_deferred(&mut self, still_wait: &BTreeSet<NodeId>) -> Result<(), LocalError> {
+        for id in &self.deferred - still_wait {
+            self.deferred.remove(&id);
+            // A replica whose address is unavailable is left out.
+            if let Ok(index) = self.index(id) {
+                self.spawn(index)?;
             }
         }
         Ok(())
@@ -411,7 +446,7 @@ impl Member {
             process: None,
             disk: disk.transpose()?,
             reservation,
-            log: options.data_dir.join(format!("node-{id}.log")),
+            log: layout::stderr_file(&options.data_dir, id),
             was_member: false,
             may_bootstrap: true,
         })

@@ -83,7 +83,8 @@ pub struct LocalOptions {
     pub arguments: Vec<String>,
     /// A cluster that has run before starts without the replicas that fail, if a majority of its voters still has its data.
     /// [`LocalCluster::ended`](super::LocalCluster::ended) names them. The replicas' directories decide which cluster
-    /// starts, and whether any does. This is not for [`Links::Namespaces`].
+    /// starts, and whether any does. A new cluster begins only in an empty `data_dir`, and gets a random id. This is only
+    /// for Telegraft's replicas, and not for [`Links::Namespaces`].
     pub needs_only_majority: bool,
 }
 

@@ -1,6 +1,6 @@
 //! Waits until a leader serves, and checks the replicas' health.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
@@ -92,6 +92,7 @@ impl LocalCluster {
         if let Some(program) = &self.options.program {
             return self.wait_for_program(program.as_ref()).await;
         }
+        self.elect_newest_log().await?;
         let timeout = self.options.ready_timeout;
         let mut limit = ReadyDeadline::new(timeout);
         let mut led_since = None;
@@ -124,6 +125,35 @@ impl LocalCluster {
             }
             tokio::time::sleep(READY_POLL).await;
         }
+    }
+
+    /// Starts the deferred replicas once a leader serves, or once they are needed in the place of failed ones.
+    async fn elect_newest_log(&mut self) -> Result<(), LocalError> {
+        let timeout = self.options.ready_timeout;
+        let mut limit = ReadyDeadline::new(timeout);
+        while !self.deferred.is_empty() {
+            let healths = self.healths().await;
+            let still_wait = if self.has_serving_leader(&healths).await {
+                BTreeSet::new()
+            } else if limit.is_over(&healths) {
+                // One replica that hangs, or whose disk is full, must not keep a sound majority from serving.
+                crate::say!(
+                    "⚠ The replicas with the newest logs have no leader after {timeout:?}, so the others start too. If those are \
+                     older copies, they may overwrite newer messages."
+                );
+                BTreeSet::new()
+            } else {
+                // A member whose address is unavailable has not started at all.
+                let has_failed = |id| match self.index(id) {
+                    Ok(index) => !self.deferred.contains(&id) && !self.members[index].is_running(),
+                    Err(_) => true,
+                };
+                self.order.deferred(has_failed)
+            };
+            self.spawn_deferred(&still_wait)?;
+            tokio::time::sleep(READY_POLL).await;
+        }
+        Ok(())
     }
 
     /// Whether a leader serves. It may be a member that the user has started.

@@ -124,10 +124,8 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
             layout::path(dir).display()
         )));
     }
-    if options.needs_only_majority
-        && let Some(assigned) = assign_by_plan(options, known.as_ref())?
-    {
-        return Ok(assigned);
+    if options.needs_only_majority {
+        return assign_by_plan(options, known.as_ref());
     }
     let founders = known.as_ref().map(|known| known.founders.clone());
     let (reservations, network) = reserve(options, founders, options.replicas)?;
@@ -156,12 +154,11 @@ pub(super) fn assign(options: &LocalOptions) -> Result<Assigned, LocalError> {
     })
 }
 
-/// Finds addresses for the replicas that the directories call for. Returns none if no cluster has
-/// run in the data directory. Writes nothing.
+/// Finds addresses for the replicas that the directories call for. Writes nothing.
 fn assign_by_plan(
     options: &LocalOptions,
     recorded: Option<&KnownReplicas>,
-) -> Result<Option<Assigned>, LocalError> {
+) -> Result<Assigned, LocalError> {
     let mut known = recorded.cloned().unwrap_or_default();
     // Reserve these first. If the cluster runs already, that fails before its changing logs are read.
     let founders = (1..).zip(known.founders.iter().copied());
@@ -169,9 +166,7 @@ fn assign_by_plan(
     let mut reservations = reserve_recorded(options, founders.collect())?;
 
     let listing = Listing::new(recorded, options.replicas);
-    let Some(plan) = restart::plan(&options.data_dir, listing)? else {
-        return Ok(None);
-    };
+    let plan = restart::plan(&options.data_dir, listing)?;
     for id in &plan.removed {
         known.retire(*id);
         reservations.remove(id);
@@ -195,13 +190,13 @@ fn assign_by_plan(
                  those ports",
         ));
     }
-    Ok(Some(Assigned {
+    Ok(Assigned {
         reservations: reservations.into_iter().collect(),
         network: None,
         is_corrected: recorded != Some(&known),
         known,
         plan: Some(plan),
-    }))
+    })
 }
 
 /// Reserves addresses that `cluster.json` records.

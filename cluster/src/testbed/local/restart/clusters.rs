@@ -1,7 +1,7 @@
 //! Groups the directories by the cluster that they belong to.
 //!
-//! The cluster id is not enough for that. Founders that have lost their directories and bootstrap
-//! again get the same id, but are a new cluster.
+//! The cluster id is not enough for that. Founders that bootstrap again with the id of their lost
+//! directories, as `telegraft node --bootstrap` can, are a new cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -89,23 +89,20 @@ pub(super) fn can_elect(logs: &Logs, other_voters: impl Fn(NodeId) -> bool) -> b
     })
 }
 
-/// The replicas whose `logs` are older copies that could elect a leader among themselves. ⚠ It would
-/// serve without the newer messages, and could overwrite them.
+/// The replicas whose `logs` are copies from before a change of voters, if they could elect a leader
+/// among themselves. ⚠ They need no vote of the present voters, so they could do that at any time.
 ///
-/// A replica that only lags behind is never among them. A majority stores each term before its
-/// leader writes an entry, and stores each change of voters before that change ends. So a majority
-/// that lacks either has forgotten it.
-pub(super) fn outdated_majority(logs: &Logs) -> BTreeSet<NodeId> {
-    let Some(newest) = logs.values().max_by_key(|log| log.last) else {
-        return BTreeSet::new();
-    };
-    let mut before_term = logs.clone();
-    before_term.retain(|_, log| log.current_term < newest.last.0);
-    let mut before_change = logs.clone();
-    before_change.retain(|_, log| !share_a_set_of_voters(&log.members, &newest.members));
-    let groups = [before_term, before_change].into_iter();
-    let majorities = groups.filter(|older| can_elect(older, |_| false));
-    majorities.flat_map(Logs::into_keys).collect()
+/// A replica that only lags behind is never among them, because a majority stores each change of
+/// voters before that change ends.
+pub(super) fn former_majority(logs: &Logs) -> BTreeSet<NodeId> {
+    let mut former = logs.clone();
+    if let Some(newest) = logs.values().max_by_key(|log| log.last) {
+        former.retain(|_, log| !share_a_set_of_voters(&log.members, &newest.members));
+    }
+    if !can_elect(&former, |_| false) {
+        former.clear();
+    }
+    former.into_keys().collect()
 }
 
 /// Whether the voters are the same, or one change that is in progress leads from these to those.

@@ -22,15 +22,17 @@
 //!
 //! - No started replica has a readable directory of another replica or cluster.
 //! - The started replicas can elect a leader, with the votes of the `awaited` ones if there are any.
-//! - Blank replicas are no majority beside any data, and neither are outdated copies.
+//! - Blank replicas are no majority beside any data.
+//! - The first leader has the newest log of the started voters (`order.rs`).
 //! - A replica bootstraps only if no directory of its cluster has met it.
 //! - Each directory belongs to a `started` replica, or is `unused` and so gets named.
 //! - If the directories show that messages of the last run are missing, `loss` says why.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::clusters::{self, Cluster, Logs, can_elect, outdated_majority};
+use super::clusters::{self, Cluster, Logs, can_elect, former_majority};
 use super::directory::{Directories, Directory, LogEnd};
+use super::order::StartOrder;
 use crate::log::have_same_origin;
 use crate::raft::NodeId;
 use crate::testbed::local::layout::KnownReplicas;
@@ -75,14 +77,18 @@ impl Listing {
 /// What a start does.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Plan {
+    /// The id of the cluster, which the `bootstrapped` founders get too.
+    pub(crate) cluster_id: String,
     /// The replicas to start. One whose directory is lost or corrupt fails, and reports why.
     pub(crate) started: BTreeSet<NodeId>,
     /// The started founders that have never run, and so may create their directories.
     pub(crate) bootstrapped: BTreeSet<NodeId>,
+    /// Says which of the started replicas must wait for a leader.
+    pub(crate) order: StartOrder,
     /// The peer addresses in the log, for the members whose addresses `cluster.json` does not list.
     pub(crate) logged_addresses: BTreeMap<NodeId, String>,
     /// The members that do not start, because their directory is another replica's or cluster's,
-    /// or is part of an outdated majority.
+    /// or is part of a majority from before a change of voters.
     pub(crate) withheld: BTreeSet<NodeId>,
     /// The replicas of the last run that are not members any more.
     pub(crate) retired: BTreeSet<NodeId>,
@@ -94,9 +100,6 @@ pub(crate) struct Plan {
     pub(super) superseded: BTreeSet<NodeId>,
     /// The unused directories of members that the user starts with `telegraft node`.
     pub(super) started_by_user: BTreeSet<NodeId>,
-    /// The voters that never start, because `cluster.json` lists them as removed. Founders that
-    /// bootstrap again list all founders as voters.
-    pub(crate) removed_voters: BTreeSet<NodeId>,
     /// The members with another launcher, if there is no majority without them.
     pub(super) awaited: BTreeSet<NodeId>,
     pub(super) loss: Option<Loss>,
@@ -120,7 +123,7 @@ impl Plan {
 /// Why a start lacks messages that the last run may have had.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Loss {
-    /// No log has an entry.
+    /// No log has an entry, as after a first start that was killed.
     EmptyChat,
     /// The replicas of the last run are no majority, so these replicas of an earlier run return.
     OlderData(BTreeSet<NodeId>),
@@ -131,8 +134,8 @@ pub(super) enum Loss {
 /// Why a start is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Refusal {
-    /// No directory is left, and the founders that are still members are no majority of all founders.
-    TooFewFounders,
+    /// No replica has a directory. The caller has found other content, so this is no first start.
+    NoDirectory,
     /// The directories do not show which of several clusters the user means.
     SeparateClusters,
     /// Likewise, for founders that have bootstrapped again beside their original cluster.
@@ -141,7 +144,7 @@ pub(super) enum Refusal {
     Stranger,
     /// There is no majority, and a directory has the name of another replica.
     Misnamed,
-    /// The only majority consists of older copies.
+    /// Older copies would elect the leader, whichever replicas start first.
     OutdatedMajority,
     NoMajority,
 }
@@ -149,7 +152,7 @@ pub(super) enum Refusal {
 /// Plans the start.
 pub(super) fn decide(listing: &Listing, directories: &Directories) -> Result<Plan, Refusal> {
     if directories.is_empty() {
-        return plan_reset(listing);
+        return Err(Refusal::NoDirectory);
     }
     let clusters = clusters::group(directories);
     let data_directory = DataDirectory {
@@ -189,29 +192,6 @@ fn separation(clusters: &[Cluster]) -> Option<Refusal> {
         }
         _ => Some(Refusal::SeparateClusters),
     }
-}
-
-/// Plans a new cluster of the founders, because no directory is left. A removed founder stays out:
-/// its id is never used again.
-fn plan_reset(listing: &Listing) -> Result<Plan, Refusal> {
-    let ids = listing.listed.iter();
-    let (founders, joined): (BTreeSet<_>, _) = ids.partition(|id| **id <= listing.founders);
-    if founders.len() as NodeId * 2 <= listing.founders {
-        return Err(Refusal::TooFewFounders);
-    }
-    Ok(Plan {
-        started: founders.clone(),
-        bootstrapped: founders,
-        removed: &listing.removed | &joined,
-        removed_voters: listing
-            .removed
-            .range(..=listing.founders)
-            .copied()
-            .collect(),
-        retired: joined,
-        loss: Some(Loss::EmptyChat),
-        ..Plan::default()
-    })
 }
 
 /// A data directory with at least one replica's directory.
@@ -307,7 +287,7 @@ impl DataDirectory<'_> {
             .max_by_key(|(_, log)| log.last)
             .ok_or(Refusal::NoMajority)?;
         let mut plan = self.choose_replicas(cluster, voter, newest, &may_start);
-        let outdated = outdated_majority(&cluster.logs(|id| plan.started.contains(&id)));
+        let outdated = former_majority(&cluster.logs(|id| plan.started.contains(&id)));
         plan.leave_out(&outdated, newest);
         plan.bootstrapped = self.founders_to_bootstrap(cluster, &plan);
 
@@ -324,10 +304,11 @@ impl DataDirectory<'_> {
                 Refusal::OutdatedMajority
             });
         }
+        plan.order = StartOrder::new(&logs, &plan.bootstrapped);
+        if plan.order.lets_older_term_win() {
+            return Err(Refusal::OutdatedMajority);
+        }
         plan.removed = &(&self.past_ids() - &plan.started) - &plan.withheld;
-        plan.removed_voters = &plan.removed & &self.listing.removed;
-        plan.removed_voters
-            .retain(|id| newest.members.is_voter(*id));
         if !self.listing.is_recorded {
             // It is unknown which replicas the last run had.
             plan.retired.clear();
@@ -375,7 +356,10 @@ impl DataDirectory<'_> {
         let logs = cluster.logs(&may_start);
         let has_met = |id| self.directories[&voter].record_of(id).is_some();
 
-        let mut plan = Plan::default();
+        let mut plan = Plan {
+            cluster_id: cluster.id.to_owned(),
+            ..Plan::default()
+        };
         let members = newest.members.all();
         for (&id, &address) in &members {
             let is_listed = listing.listed.contains(&id);

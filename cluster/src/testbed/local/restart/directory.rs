@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::error::Error;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::ffi::OsString;
+use std::path::Path;
 use std::sync::Arc;
 
 use crate::env::FsDisk;
 use crate::log::{Identity, IdentityError, KnownPeers, Log, Lost, Notice, has_log};
 use crate::raft::{LogIndex, Members, NodeId, Term};
-use crate::testbed::local::{LocalError, layout};
+use crate::testbed::local::layout;
 
 /// The directories in which a replica has run, by the number in their names.
 pub(super) type Directories = BTreeMap<NodeId, Directory>;
@@ -25,7 +25,7 @@ pub(super) struct Directory {
     pub(super) met: BTreeMap<NodeId, String>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct LogEnd {
     /// The last entry, in the order in which Raft compares logs.
     pub(super) last: (Term, LogIndex),
@@ -58,47 +58,18 @@ impl Directory {
     }
 }
 
-/// Reads each directory in `data_dir` that is named exactly `node-<number>`.
-pub(super) fn read_all(data_dir: &Path) -> Result<Directories, LocalError> {
-    let entries = fs::read_dir(data_dir).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let entries = entries.map_err(LocalError::io(format!("list {}", data_dir.display())))?;
-    let mut directories = Directories::new();
-    for entry in entries {
-        let path = entry.path();
-        if let Some(id) = layout::replica_id(&entry.file_name())
-            && path.is_dir()
-            && let Some(directory) = read(&path)
-        {
-            directories.insert(id, directory);
-        }
-    }
-    Ok(directories)
-}
-
-/// Finds the logs that a slip in a restore has left where no replica reads them: in `data_dir`
-/// itself, under another name, or one level too deep.
-pub(super) fn find_stray_logs(data_dir: &Path) -> Vec<PathBuf> {
-    let mut places = vec![data_dir.to_owned()];
-    for path in children(data_dir) {
-        if path.file_name().and_then(layout::replica_id).is_some() {
-            places.extend(children(&path));
-        } else {
-            places.push(path);
-        }
-    }
-    places.retain(|path| matches!(has_log(&FsDisk, path), Ok(true)));
-    places.sort();
-    places
-}
-
-/// What can be listed of the entries of `path`.
-fn children(path: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-    let entries = fs::read_dir(path).into_iter().flatten().flatten();
-    entries.map(|entry| entry.path())
+/// Reads those of the `content` of `data_dir` that are directories with exactly the name `node-<number>`.
+pub(super) fn read_all(data_dir: &Path, content: &[OsString]) -> Directories {
+    let ids = content.iter().filter_map(|name| layout::replica_id(name));
+    ids.filter_map(|id| Some((id, read(&layout::replica_dir(data_dir, id))?)))
+        .collect()
 }
 
 /// Returns none if no replica has run in `path`.
 fn read(path: &Path) -> Option<Directory> {
+    if !path.is_dir() {
+        return None;
+    }
     let mut directory = Directory {
         identity: None,
         log: Err(String::new()),

@@ -263,20 +263,33 @@ fn the_advice_recovers_from_the_newest_log_that_recover_accepts() {
 }
 
 #[test]
-fn a_majority_may_lack_the_newest_entries_but_not_their_term() {
+fn older_logs_wait_until_they_are_needed() {
+    let older = directory(OLD, 20, &[1, 2, 3]);
+    let directories = named([
+        (1, older.clone()),
+        (2, older),
+        (3, directory(OLD, 21, &[1, 2, 3])),
+    ]);
+    let order = decide(&known(&[], &[]), &directories).unwrap().order;
+    assert_eq!(order.deferred(|_| false), [2].into());
+    for failed in [1, 3] {
+        assert_eq!(order.deferred(|id| id == failed), [].into());
+    }
+}
+
+#[test]
+fn a_log_that_needs_the_whole_older_majority_starts_unless_that_has_forgotten_its_term() {
     let started_with = |current_term| {
-        let mut newest = directory(OLD, 20, &[1, 2, 3]);
-        let mut older = newest.clone();
+        let mut newest = changing(21, &[1, 2, 3], &[1, 2]);
+        let mut older = directory(OLD, 20, &[1, 2, 3]);
         let log = newest.log.as_mut().unwrap();
         (log.last, log.current_term) = ((2, 21), 2);
         older.log.as_mut().unwrap().current_term = current_term;
-        started(
-            &known(&[], &[]),
-            [(1, older.clone()), (2, older), (3, newest)],
-        )
+        let directories = named([(1, older.clone()), (2, older), (3, newest)]);
+        decide(&known(&[], &[]), &directories).map(|plan| plan.order.deferred(|_| false))
     };
-    assert_eq!(started_with(2), Some(vec![1, 2, 3]));
-    assert_eq!(started_with(1), None);
+    assert_eq!(started_with(2), Ok([].into()));
+    assert_eq!(started_with(1), Err(Refusal::OutdatedMajority));
 }
 
 #[test]
@@ -333,6 +346,7 @@ fn a_refusal_has_its_reason() {
     let after_change = directory(OLD, 22, &[1, 2, 3, 4]);
     for (directories, reason) in [
         (named([(1, old.clone())]), Refusal::NoMajority),
+        (named([]), Refusal::NoDirectory),
         (misnamed, Refusal::Misnamed),
         (
             named([recovered(RECOVERED, 1), recovered("c.recovered-2", 2)]),
@@ -347,8 +361,6 @@ fn a_refusal_has_its_reason() {
     ] {
         assert_eq!(decide(&known(&[], &[]), &directories), Err(reason));
     }
-    let reset = decide(&known(&[4, 5], &[2, 3]), &named([]));
-    assert_eq!(reset, Err(Refusal::TooFewFounders));
 }
 
 #[test]
@@ -363,15 +375,4 @@ fn only_the_directory_of_a_member_is_left_for_the_user_to_start() {
     assert!(started_by_user(4, member.clone()));
     assert!(!started_by_user(5, member.clone()));
     assert!(!started_by_user(4, directory("other", 20, &[4])));
-}
-
-#[test]
-fn a_removed_founder_is_named_as_long_as_it_is_a_voter_of_the_empty_cluster() {
-    let reset = decide(&known(&[4], &[3]), &named([])).unwrap();
-    assert_eq!(reset.removed_voters, [3].into());
-    let listing = known(&[4], &[3, 4]);
-    let again = named([(1, bootstrapped(2)), (2, bootstrapped(1))]);
-    assert_eq!(decide(&listing, &again).unwrap().removed_voters, [3].into());
-    let shrunk = named([1, 2].map(|id| (id, directory(OLD, 20, &[1, 2]))));
-    assert_eq!(decide(&listing, &shrunk).unwrap().removed_voters, [].into());
 }

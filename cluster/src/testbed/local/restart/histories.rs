@@ -17,6 +17,10 @@ enum Step {
     Lose(NodeId),
     LoseAll,
     LoseListing,
+    /// Removes everything but the entries that do not count.
+    StartAfresh,
+    /// Puts the backup into the data directory under another name.
+    Misplace,
     /// Puts the backup in the place of this replica's directory.
     RestoreAs(NodeId),
     Recover(NodeId),
@@ -28,6 +32,7 @@ fn steps(world: &World) -> Vec<Step> {
         Step::Run(Some(Change::Add)),
         Step::LoseAll,
         Step::LoseListing,
+        Step::StartAfresh,
     ];
     for &old in &world.listing.listed {
         let changes = [true, false].map(|is_told| Change::Replace { old, is_told });
@@ -40,7 +45,7 @@ fn steps(world: &World) -> Vec<Step> {
         let mut ids = &world.listing.listed | &world.listing.removed;
         ids.insert(backup.replica);
         ids.insert(ids.last().unwrap() + 1);
-        steps.extend(ids.into_iter().map(Step::RestoreAs));
+        steps.extend(ids.into_iter().map(Step::RestoreAs).chain([Step::Misplace]));
     }
     steps
 }
@@ -59,6 +64,12 @@ fn after(world: &World, step: Step) -> Option<World> {
         Step::Lose(number) => world.directories.retain(|other, _| *other != number),
         Step::LoseAll => world.directories.clear(),
         Step::LoseListing => world.lose_listing(),
+        Step::StartAfresh => {
+            world.directories.clear();
+            world.lose_listing();
+            world.other_entries = [".DS_Store", "lost+found"].into();
+        }
+        Step::Misplace => world.other_entries.extend(["node-1.bak"]),
         Step::RestoreAs(number) => world.directories.extend([(number, world.backup.clone()?)]),
         Step::Recover(number) => world.recover(number)?,
     }
@@ -66,7 +77,9 @@ fn after(world: &World, step: Step) -> Option<World> {
 }
 
 fn plan(world: &World) -> Option<Plan> {
-    decide(&world.listing, &world.files()).ok()
+    world
+        .new_chat()
+        .or_else(|| decide(&world.listing, &world.files()).ok())
 }
 
 fn require(holds: bool, rule: &'static str) -> Result<(), &'static str> {
@@ -76,6 +89,12 @@ fn require(holds: bool, rule: &'static str) -> Result<(), &'static str> {
 /// Checks which directories a start uses.
 fn check_choice(world: &World, plan: &Plan) -> Result<(), &'static str> {
     let started = world.started(plan);
+    require(
+        !started.is_empty(),
+        "only an empty directory gets a new chat",
+    )?;
+    let has_id = started.iter().all(|up| up.cluster_id == plan.cluster_id);
+    require(has_id, "the chat keeps its id")?;
     let is_one = started.iter().all(|up| up.cluster == started[0].cluster);
     require(is_one, "it starts one cluster")?;
     for (number, stored) in &world.directories {
@@ -203,17 +222,49 @@ fn check_restore(world: &World, backup: &Stored) -> Result<(), &'static str> {
     )
 }
 
+/// Checks the start after a run, if only one of its replicas keeps its latest directory.
+fn check_older_copies(world: &World) -> Result<(), &'static str> {
+    for kept in world.last_run.directories.keys() {
+        for (copies, may_be_crash) in [(0, false), (1, true)] {
+            let mut world = world.clone();
+            world.rewind(copies, *kept);
+            let Some(plan) = plan(&world) else {
+                require(!may_be_crash, "a crash causes no refusal")?;
+                check_refusal(&world)?;
+                continue;
+            };
+            let served = world.elect(&plan).map(|leader| leader.messages);
+            require(
+                served == Some(world.last_run.messages),
+                "the newest log wins",
+            )?;
+        }
+    }
+    Ok(())
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Outcome {
+    NewChat,
     Continued,
     Started,
     WarnedOfLoss,
     Refused,
 }
 
-fn check(world: &World) -> Result<Outcome, &'static str> {
+fn check(world: &World, last_step: Step) -> Result<Outcome, &'static str> {
+    if matches!(last_step, Step::Run(_)) {
+        check_older_copies(world)?;
+    }
     if let Some(backup) = &world.backup {
         check_restore(world, backup)?;
+    }
+    if world.new_chat().is_some() {
+        let has_traces = ["node-1.log", "node-1.bak"]
+            .iter()
+            .any(|name| world.other_entries.contains(name));
+        return require(!has_traces, "no new chat begins beside an old one")
+            .map(|()| Outcome::NewChat);
     }
     let Some(plan) = plan(world) else {
         require(!must_continue(world), "an intact majority starts")?;
@@ -251,7 +302,7 @@ fn check_histories(first: World, length: usize) {
                     continue;
                 };
                 let history = [&history[..], &[step]].concat();
-                let outcome = check(&next).unwrap_or_else(|rule| {
+                let outcome = check(&next, step).unwrap_or_else(|rule| {
                     panic!("broken: {rule}\n{history:?}\n{:?}\n{next:?}", plan(&next))
                 });
                 *outcomes.entry(outcome).or_default() += 1;
@@ -262,11 +313,22 @@ fn check_histories(first: World, length: usize) {
         }
     }
     println!("up to {length} steps: {outcomes:?}");
-    assert_eq!(outcomes.len(), 4, "each outcome occurs: {outcomes:?}");
+    for outcome in [
+        Outcome::NewChat,
+        Outcome::Continued,
+        Outcome::Started,
+        Outcome::Refused,
+    ] {
+        assert!(
+            outcomes.contains_key(&outcome),
+            "{outcome:?} occurs: {outcomes:?}"
+        );
+    }
 }
 
 fn after_first_run(founders: NodeId) -> World {
-    after(&World::half_started(founders, 0), Step::Run(None)).unwrap()
+    let empty = after(&World::half_started(founders, 0), Step::StartAfresh).unwrap();
+    after(&empty, Step::Run(None)).unwrap()
 }
 
 #[test]
@@ -277,6 +339,13 @@ fn all_histories_of_one_founder_obey_the_rules() {
 #[test]
 fn all_histories_of_three_founders_obey_the_rules() {
     check_histories(after_first_run(3), 4);
+}
+
+#[test]
+fn all_histories_of_chats_with_the_same_id_obey_the_rules() {
+    let mut world = World::half_started(3, 3);
+    world.reuses_id = true;
+    check_histories(after(&world, Step::Run(None)).unwrap(), 4);
 }
 
 #[test]
@@ -292,7 +361,8 @@ fn manual_longer_histories_obey_the_rules() {
 
 #[test]
 fn a_first_start_that_was_killed_continues_with_all_founders() {
-    for created in 0..=3 {
+    assert!(plan(&World::half_started(3, 0)).is_none());
+    for created in 1..=3 {
         let world = World::half_started(3, created);
         let plan = plan(&world).unwrap();
         assert_eq!(plan.started, Ids::from([1, 2, 3]));

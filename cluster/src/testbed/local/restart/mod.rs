@@ -3,11 +3,11 @@
 //!
 //! 1. The decision comes before any write, so a refused start changes nothing.
 //! 2. A start serves one cluster, and names each directory that it does not use. ⚠ It never
-//!    bootstraps a new cluster beside a log.
+//!    begins a new chat: only an empty directory gets one (`../first_start.rs`).
 //!
 //! `directory.rs` reads the directories, and `clusters.rs` groups them. `decision.rs` plans the
-//! start, and `remedy.rs` finds the ways out of a refusal. These three steps after the reading are
-//! pure functions. `wording.rs` has the messages.
+//! start, `order.rs` says which replicas start first, and `remedy.rs` finds the ways out of a refusal.
+//! The steps after the reading are pure functions. `wording.rs` has the messages.
 
 mod clusters;
 mod decision;
@@ -18,6 +18,7 @@ mod examples;
 mod histories;
 #[cfg(test)]
 mod model;
+mod order;
 mod remedy;
 mod wording;
 
@@ -26,32 +27,33 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 
 pub(super) use decision::{Listing, Plan};
+pub(super) use order::StartOrder;
 pub(super) use wording::RESTORE_ADVICE;
 
-use decision::{Loss, Refusal};
-use directory::Directories;
+use directory::{Directories, Directory};
+use remedy::Remedy;
 
 use super::ports::LOOPBACK;
 use super::{LocalError, layout};
 use crate::node::Survivor;
 use crate::raft::NodeId;
 
-/// Reads the replicas' directories in `data_dir`, plans the start, and prints its warnings. Returns
-/// none if no cluster has ever run there. Writes nothing.
+/// Reads the replicas' directories in `data_dir`, which is not empty, plans the start, and prints
+/// its warnings. Writes nothing.
 ///
 /// # Errors
 /// The start is refused, or `data_dir` cannot be listed.
-pub(super) fn plan(data_dir: &Path, mut listing: Listing) -> Result<Option<Plan>, LocalError> {
-    let directories = directory::read_all(data_dir)?;
-    if directories.is_empty() && !listing.is_recorded {
-        warn_of_stray_logs(data_dir);
-        return Ok(None);
-    }
+pub(super) fn plan(data_dir: &Path, mut listing: Listing) -> Result<Plan, LocalError> {
+    let content = layout::content(data_dir)?;
+    let directories = directory::read_all(data_dir, &content);
     if !listing.is_recorded {
         listing.running_elsewhere = running_elsewhere(&directories);
     }
-    let plan = decision::decide(&listing, &directories)
-        .map_err(|reason| refuse(data_dir, &listing, &directories, reason))?;
+    let plan = decision::decide(&listing, &directories).map_err(|reason| {
+        let remedies = remedies(data_dir, &listing, &directories);
+        let text = wording::refusal(data_dir, &content, &directories, reason, &remedies);
+        LocalError::NotServing(text)
+    })?;
     for warning in wording::warnings(data_dir, &directories, &plan) {
         crate::say!("⚠ {warning}");
     }
@@ -61,24 +63,23 @@ pub(super) fn plan(data_dir: &Path, mut listing: Listing) -> Result<Option<Plan>
     for id in &plan.started_by_user {
         crate::say!("{}", wording::started_by_user(*id));
     }
-    if plan.loss == Some(Loss::EmptyChat) {
-        warn_of_stray_logs(data_dir);
-    }
-    Ok(Some(plan))
+    Ok(plan)
 }
 
-/// Returns the error of a refused start, with its remedies.
-fn refuse(
-    data_dir: &Path,
-    listing: &Listing,
-    directories: &Directories,
-    reason: Refusal,
-) -> LocalError {
+/// Whether a replica in `data_dir` may hold messages, or that is unknown.
+pub(super) fn has_data(data_dir: &Path) -> bool {
+    layout::content(data_dir).map_or(true, |content| {
+        let directories = directory::read_all(data_dir, &content);
+        directories.values().any(Directory::has_data)
+    })
+}
+
+/// Returns the ways out of a refused start.
+fn remedies(data_dir: &Path, listing: &Listing, directories: &Directories) -> Vec<Remedy> {
     // This also reads the checkpoints, which would slow down a start that succeeds.
     let mut recoverable: Vec<_> = directories.keys().copied().collect();
     recoverable.retain(|id| Survivor::open(&layout::replica_dir(data_dir, *id)).is_ok());
-    let remedies = remedy::find_all(listing, directories, &recoverable);
-    LocalError::NotServing(wording::refusal(data_dir, directories, reason, &remedies))
+    remedy::find_all(listing, directories, &recoverable)
 }
 
 /// The members without a directory whose peer address is in use on this machine.
@@ -96,10 +97,4 @@ fn running_elsewhere(directories: &Directories) -> BTreeSet<NodeId> {
 fn is_in_use(address: &str) -> bool {
     let address = address.parse::<SocketAddr>();
     address.is_ok_and(|address| address.ip() == LOOPBACK && TcpListener::bind(address).is_err())
-}
-
-fn warn_of_stray_logs(data_dir: &Path) {
-    for path in directory::find_stray_logs(data_dir) {
-        crate::say!("⚠ {}", wording::stray_log(&path));
-    }
 }

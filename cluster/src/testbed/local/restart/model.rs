@@ -10,6 +10,7 @@ use super::directory::{Directories, Directory, LogEnd};
 use super::remedy::Remedy;
 use crate::log::Identity;
 use crate::raft::{Configuration, NodeId};
+use crate::testbed::local::layout::is_content;
 
 pub(super) type Ids = BTreeSet<NodeId>;
 
@@ -39,6 +40,8 @@ pub(super) struct Stored {
 pub(super) struct LastRun {
     /// The directories of the members that ran.
     pub(super) directories: BTreeMap<NodeId, Stored>,
+    /// Copies of the directories from before the run, and from before its message.
+    pub(super) copies: [BTreeMap<NodeId, Stored>; 2],
     pub(super) voters: Ids,
     pub(super) messages: BTreeSet<u64>,
 }
@@ -59,6 +62,10 @@ pub(super) struct World {
     /// The directories by the number in their names.
     pub(super) directories: BTreeMap<NodeId, Stored>,
     pub(super) listing: Listing,
+    /// The names of the other entries in the data directory, except `cluster.json`.
+    pub(super) other_entries: BTreeSet<&'static str>,
+    /// Whether each new chat gets the same id, as with `telegraft node --bootstrap`.
+    pub(super) reuses_id: bool,
     pub(super) backup: Option<Stored>,
     pub(super) last_run: LastRun,
     /// The source of all ids, indexes and messages.
@@ -77,12 +84,14 @@ impl World {
                 removed: Ids::new(),
                 running_elsewhere: Ids::new(),
             },
+            other_entries: ["node-1.log"].into(),
+            reuses_id: false,
             backup: None,
             last_run: LastRun::default(),
             clock: 0,
         };
         for id in 1..=created {
-            world.bootstrap(id, 0);
+            world.bootstrap(id, 0, "first");
         }
         world
     }
@@ -92,7 +101,7 @@ impl World {
         self.clock
     }
 
-    fn bootstrap(&mut self, replica: NodeId, cluster: u64) {
+    fn bootstrap(&mut self, replica: NodeId, cluster: u64, cluster_id: &str) {
         let stored = Stored {
             replica,
             cluster,
@@ -102,8 +111,7 @@ impl World {
             last: 0,
             term: 0,
             is_users_choice: false,
-            // The id is a hash of the founders' addresses, so each bootstrap gives the same one.
-            cluster_id: "founders".to_owned(),
+            cluster_id: cluster_id.to_owned(),
             directory_id: self.tick(),
             met: BTreeMap::new(),
         };
@@ -116,6 +124,38 @@ impl World {
         directories
             .map(|(number, stored)| (*number, stored.files()))
             .collect()
+    }
+
+    /// What `first_start.rs` does; none if the data directory is not empty.
+    pub(super) fn new_chat(&self) -> Option<Plan> {
+        let has_content = self
+            .other_entries
+            .iter()
+            .any(|name| is_content(name.as_ref()));
+        let is_empty = self.directories.is_empty() && !self.listing.is_recorded && !has_content;
+        is_empty.then(|| Plan {
+            cluster_id: if self.reuses_id {
+                "first".to_owned()
+            } else {
+                self.clock.to_string()
+            },
+            started: self.listing.listed.clone(),
+            bootstrapped: self.listing.listed.clone(),
+            ..Plan::default()
+        })
+    }
+
+    /// Puts one of the last run's `copies` in the place of each directory but the `kept` one.
+    pub(super) fn rewind(&mut self, copies: usize, kept: NodeId) {
+        for (id, copy) in &self.last_run.copies[copies] {
+            if *id != kept {
+                let copy = Stored {
+                    is_users_choice: true,
+                    ..copy.clone()
+                };
+                self.directories.insert(*id, copy);
+            }
+        }
     }
 
     pub(super) fn lose_listing(&mut self) {
@@ -159,7 +199,9 @@ impl World {
 
     /// The log of the replica that wins the election, if one can. The `plan` must be prepared.
     pub(super) fn elect(&self, plan: &Plan) -> Option<Stored> {
-        let started = self.started(plan);
+        let deferred = plan.order.deferred(|_| false);
+        let mut started = self.started(plan);
+        started.retain(|stored| !deferred.contains(&stored.replica));
         let winners = started.iter().filter(|candidate| {
             let votes = started.iter().filter(|voter| {
                 candidate.voters.contains(&voter.replica) && voter.last <= candidate.last
@@ -176,8 +218,9 @@ impl World {
         let started = self.started(plan);
         let cluster = started.first().map_or(new_cluster, |first| first.cluster);
         for id in &plan.bootstrapped {
-            self.bootstrap(*id, cluster);
+            self.bootstrap(*id, cluster, &plan.cluster_id);
         }
+        self.other_entries.insert("node-1.log");
         self.listing.is_recorded = true;
         self.listing.listed = &plan.started | &plan.withheld;
         self.listing.removed = plan.removed.clone();
@@ -186,6 +229,7 @@ impl World {
     /// Runs the cluster, changes its members, and sends a message. Returns none if the cluster
     /// has no majority for that.
     pub(super) fn run(&mut self, plan: &Plan, change: Option<Change>) -> Option<()> {
+        let before_run = self.directories.clone();
         self.prepare(plan);
         let mut leader = self.elect(plan)?;
         leader.term = self.tick();
@@ -197,7 +241,7 @@ impl World {
             let ids = &self.listing.listed | &self.listing.removed;
             let ids = ids.iter().chain(leader.met.keys()).chain(&plan.unused);
             let new = ids.max().unwrap() + 1;
-            self.bootstrap(new, leader.cluster);
+            self.bootstrap(new, leader.cluster, &leader.cluster_id);
             self.listing.listed.insert(new);
             running.insert(new);
             leader.voters.insert(new);
@@ -213,12 +257,15 @@ impl World {
             }
         }
         (running.len() * 2 > leader.voters.len()).then_some(())?;
+        self.replicate(&mut leader, &running);
+        let copies = [before_run, self.directories.clone()];
         leader.messages.insert(self.tick());
         self.replicate(&mut leader, &running);
         let mut directories = self.directories.clone();
         directories.retain(|id, _| running.contains(id));
         self.last_run = LastRun {
             directories,
+            copies,
             voters: leader.voters,
             messages: leader.messages,
         };

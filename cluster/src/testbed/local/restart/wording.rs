@@ -1,5 +1,6 @@
 //! The warnings of a start, and the text of a refusal.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use super::decision::{Loss, Plan, Refusal};
@@ -8,11 +9,14 @@ use super::remedy::Remedy;
 use crate::raft::NodeId;
 use crate::testbed::local::layout::replica_dir;
 
+/// The most entries of a data directory that a refusal names.
+const MAX_NAMED: usize = 12;
+
 /// The advice if no replica has the data.
 pub(crate) const RESTORE_ADVICE: &str = "restore a backup:
   1. Move all node-<id> directories out of the data directory. Keep them: they may hold messages that the backup lacks.
-  2. Put the backup in the place of its replica's directory, and run `telegraft recover --data-dir DIR --yes` for it.
-  3. Start the cluster again.";
+  2. Move the backup to node-<id> in the data directory. `telegraft recover --data-dir BACKUP` shows its id.
+  3. Run `telegraft recover --data-dir DIR --yes` for that directory, and start the cluster again.";
 
 pub(super) fn warnings(data_dir: &Path, directories: &Directories, plan: &Plan) -> Vec<String> {
     let mut warnings = Vec::new();
@@ -78,18 +82,9 @@ pub(super) fn superseded(data_dir: &Path, id: NodeId) -> String {
     )
 }
 
-pub(super) fn stray_log(path: &Path) -> String {
-    format!(
-        "The chat is empty, although {} holds a replica's log. A replica reads only node-<id> in \
-         the data directory, with its own id. To serve that log, stop the cluster, and restore it \
-         as a backup. `telegraft recover --data-dir {}` shows the id, and changes nothing.",
-        path.display(),
-        quote(path)
-    )
-}
-
 pub(super) fn refusal(
     data_dir: &Path,
+    content: &[OsString],
     directories: &Directories,
     reason: Refusal,
     remedies: &[Remedy],
@@ -99,6 +94,16 @@ pub(super) fn refusal(
         data_dir.display(),
         reason_text(reason)
     );
+    if reason == Refusal::NoDirectory {
+        let mut names = list(content.iter().take(MAX_NAMED).map(|name| name.display()));
+        if content.len() > MAX_NAMED {
+            names += &format!(" and {} more", content.len() - MAX_NAMED);
+        }
+        return format!(
+            "{text} It holds: {names}.\nTo start afresh, move all that away, or give another \
+             --data-dir. To keep a chat, put its original directories back, or {RESTORE_ADVICE}"
+        );
+    }
     for (number, directory) in directories {
         text += &describe(data_dir, *number, directory);
     }
@@ -140,9 +145,8 @@ pub(super) fn refusal(
 
 fn reason_text(reason: Refusal) -> &'static str {
     match reason {
-        Refusal::TooFewFounders => {
-            "No replica's directory is left, and too few of its first replicas are still members \
-             to begin an empty chat."
+        Refusal::NoDirectory => {
+            "A new chat begins only in an empty directory, and no node-<id> here has a replica's log."
         }
         Refusal::SeparateClusters => "Its directories belong to separate clusters:",
         Refusal::BootstrappedTwice => {
