@@ -12,12 +12,10 @@ use super::user_table::{self, UserDataset};
 use super::wording::context::Context;
 use crate::input::data::Data;
 use crate::lists::text_if;
+use crate::report::output::table::latex::escape::lacks_glyph;
 
-/// How a LaTeX table begins a character for which pdfLaTeX may lack a glyph.
-const CODE_POINT_START: &str = "{[}U+";
-
-const CODE_POINT_WARNING: &str = "⚠ The table has characters that pdfLaTeX may lack, such as Greek or Cyrillic letters. \
-    They are written as code points: search the file for U+, and replace them.";
+const GLYPH_WARNING: &str = "⚠ The table has characters that pdfLaTeX may lack, such as Greek or Cyrillic letters. \
+    Letters are transliterated, and other characters are written as code points (U+).";
 
 impl Query {
     /// Lists the settings with their values, and the metrics.
@@ -57,8 +55,10 @@ impl Query {
             |selection| {
                 let (table, mut messages) = table::build_with_messages(selection, layout)?;
                 let text = render(&table, layout, max_width);
-                if layout.format == TableFormat::Latex && text.contains(CODE_POINT_START) {
-                    messages.push(CODE_POINT_WARNING.to_owned());
+                if layout.format == TableFormat::Latex
+                    && table.markdown_with_caption().chars().any(lacks_glyph)
+                {
+                    messages.push(GLYPH_WARNING.to_owned());
                 }
                 Ok(Output {
                     bytes: text.into_bytes(),

@@ -125,21 +125,12 @@ impl Text {
     }
 
     /// Prepares the text for a paper. Messages from the result files put names between backticks,
-    /// which become code.
+    /// which become code. What stands between curly quotes, such as a directory's name, stays as it is.
     pub(crate) fn typeset(&self) -> Self {
         let mut spans = Vec::new();
         for span in &self.spans {
             match span {
-                Span::Plain(text) if text.matches('`').count().is_multiple_of(2) => {
-                    for (index, part) in text.split('`').enumerate() {
-                        let is_code = index % 2 == 1;
-                        spans.push(if is_code {
-                            Span::Code(part.to_owned())
-                        } else {
-                            Span::Plain(with_curly_quotes(part))
-                        });
-                    }
-                }
+                Span::Plain(text) => spans.extend(with_code(text)),
                 span => spans.push(span.clone()),
             }
         }
@@ -221,6 +212,23 @@ impl Text {
         };
         self.spans.iter().map(span).collect()
     }
+}
+
+fn with_code(text: &str) -> Vec<Span> {
+    let mut is_quoted = false;
+    let parts = text.split(|c| {
+        is_quoted = c == '“' || is_quoted && c != '”';
+        c == '`' && !is_quoted
+    });
+    let parts: Vec<&str> = parts.collect();
+    if parts.len().is_multiple_of(2) {
+        return vec![Span::Plain(text.to_owned())];
+    }
+    let span = |(index, part): (usize, &str)| match index % 2 {
+        0 => Span::Plain(with_curly_quotes(part)),
+        _ => Span::Code(part.to_owned()),
+    };
+    parts.into_iter().enumerate().map(span).collect()
 }
 
 /// Replaces straight quotation marks if they come in pairs. TeX sets each of them as a closing one.

@@ -110,7 +110,16 @@ fn escape_with_breaks(text: &str, is_code: bool) -> String {
 }
 
 fn push_escaped(latex: &mut String, c: char) {
-    let replacement = match c {
+    match command(c) {
+        Some(command) => latex.push_str(command),
+        None if c.is_ascii() => latex.push(c),
+        None => push_other(latex, c),
+    }
+}
+
+/// Returns the LaTeX for a character that cannot stand for itself, unless it has an accent.
+fn command(c: char) -> Option<&'static str> {
+    Some(match c {
         '#' => "\\#",
         '$' => "\\$",
         '%' => "\\%",
@@ -132,10 +141,6 @@ fn push_escaped(latex: &mut String, c: char) {
         '[' => "{[}",
         ']' => "{]}",
         '*' => "{*}",
-        ' '..='~' => {
-            latex.push(c);
-            return;
-        }
         // OT1 lacks the German and Italian quotation marks, so these are imitations.
         '„' => ",\\kern-0.1em,",
         '‚' => ",",
@@ -183,24 +188,36 @@ fn push_escaped(latex: &mut String, c: char) {
         'Ø' => "\\O{}",
         'ł' => "\\l{}",
         'Ł' => "\\L{}",
-        _ => return push_accented_or_code_point(latex, c),
-    };
-    latex.push_str(replacement);
+        _ => return None,
+    })
 }
 
-/// Appends an accented letter, or the code point of a character that may lack a glyph.
-fn push_accented_or_code_point(latex: &mut String, c: char) {
-    for (accent, letters, composed) in ACCENTS {
-        let at = composed.chars().position(|known| known == c);
-        if let Some(letter) = at.and_then(|at| letters.chars().nth(at)) {
-            let _ = match letter {
-                'i' => write!(latex, "{accent}{{\\i}}"),
-                _ => write!(latex, "{accent}{{{letter}}}"),
-            };
-            return;
+fn accented(c: char) -> Option<String> {
+    ACCENTS.into_iter().find_map(|(accent, letters, composed)| {
+        let at = composed.chars().position(|known| known == c)?;
+        Some(match letters.chars().nth(at)? {
+            'i' => format!("{accent}{{\\i}}"),
+            letter => format!("{accent}{{{letter}}}"),
+        })
+    })
+}
+
+/// Appends an accented letter. A letter that may lack a glyph is transliterated, as in plots, and
+/// any other character becomes its code point.
+fn push_other(latex: &mut String, c: char) {
+    let similar = deunicode::deunicode_char(c).filter(|_| c.is_alphabetic());
+    match (accented(c), similar) {
+        (Some(accented), _) => latex.push_str(&accented),
+        (None, Some(similar)) => latex.push_str(&escape(similar)),
+        (None, None) => {
+            let _ = write!(latex, "{{[}}U+{:04X}{{]}}", u32::from(c));
         }
     }
-    let _ = write!(latex, "{{[}}U+{:04X}{{]}}", u32::from(c));
+}
+
+/// Whether [`escape`] replaces the character by similar letters or by its code point.
+pub(in crate::report) fn lacks_glyph(c: char) -> bool {
+    !c.is_ascii() && command(c).is_none() && accented(c).is_none()
 }
 
 #[cfg(test)]
@@ -230,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn characters_without_a_glyph_become_their_code_point() {
+    fn characters_without_a_glyph_become_similar_letters_or_their_code_point() {
         assert_eq!(
             escape("3–5 ×3 µs ⚠ x"),
             "3--5 $\\times$3 $\\mu$s $\\dagger$ x"
@@ -239,7 +256,7 @@ mod tests {
             escape("Zoë í ï Šø"),
             "Zo\\\"{e} \\'{\\i} \\\"{\\i} \\v{S}\\o{}"
         );
-        assert_eq!(escape("中\u{202e}"), "{[}U+4E2D{]}{[}U+202E{]}");
+        assert_eq!(escape("Замер\u{202e}"), "Zamer{[}U+202E{]}");
     }
 
     #[test]

@@ -4,6 +4,8 @@
 //! sets their units in the head. The first line of a file names the packages that it needs. Authors
 //! can replace the caption and the explanation below the table. [`layout`] describes how a table
 //! fits the page.
+//!
+//! ⚠ Spanish babel makes `<` and `>` active characters, so a comparison needs `\string` before them.
 
 mod columns;
 pub(in crate::report) mod escape;
@@ -217,7 +219,7 @@ impl TableWriter<'_> {
                     "\\begingroup\n\
                      % The table is rotated if the page is too narrow.\n\
                      \\def\\TableFloat{{table*}}\n\
-                     \\ifdim\\textwidth<{line_width}pt \\def\\TableFloat{{sidewaystable*}}\\fi\n"
+                     \\ifdim\\textwidth\\string<{line_width}pt \\def\\TableFloat{{sidewaystable*}}\\fi\n"
                 );
                 "\\TableFloat"
             }
@@ -264,13 +266,14 @@ impl TableWriter<'_> {
     }
 
     /// Returns the caption with its label. A second table of this name in a document gets
-    /// `tab:NAME-2`.
+    /// `tab:NAME-2`. A macro counts them, because `\includeonly` restores each counter, even an
+    /// undefined one.
     fn caption(&self) -> String {
         let name = macro_name(&self.table.name);
         format!(
             "\\providecommand{{\\{name}Caption}}{{{}}}\n\\caption{{\\{name}Caption}}\n\
-             \\ifcsname c@{name}Uses\\endcsname\\else\\newcounter{{{name}Uses}}\\fi\\stepcounter{{{name}Uses}}%\n\
-             \\label{{tab:{}\\ifnum\\value{{{name}Uses}}>1 -\\arabic{{{name}Uses}}\\fi}}\n",
+             \\providecommand{{\\{name}Uses}}{{0}}\\xdef\\{name}Uses{{\\the\\numexpr\\{name}Uses+1}}%\n\
+             \\label{{tab:{}\\ifcase\\numexpr\\{name}Uses\\relax\\or\\else-\\{name}Uses\\fi}}\n",
             escape::escape(self.table.title()),
             self.table.name
         )
@@ -335,7 +338,7 @@ impl TableWriter<'_> {
             None => size + "\n",
             Some(larger) => {
                 format!(
-                    "\\ifdim\\linewidth<{}pt {size}\\else{}\\fi\n",
+                    "\\ifdim\\linewidth\\string<{}pt {size}\\else{}\\fi\n",
                     larger.min_line_width,
                     font_commands(larger.size)
                 )

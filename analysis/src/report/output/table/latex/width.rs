@@ -26,7 +26,7 @@ fn char_width(c: char) -> f64 {
         (None, '⚠') => 4.4,
         (None, '–' | '’' | '‘' | '·' | 'é' | 'ä' | 'ö' | 'ü') => 5.0,
         (None, c) if u32::from(c) < 0x180 || "−×µ±≤≥≈→…".contains(c) => 7.8,
-        // The character is written as its code point, such as `[U+4E2D]`.
+        // The character may be written as its code point, such as `[U+202E]`.
         (None, _) => 36.0,
     }
 }
