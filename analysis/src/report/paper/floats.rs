@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::experiments::PartReport;
 use super::generated::GeneratedFile;
 use super::latex::{GENERATED, paragraph};
-use crate::lists::{distinct, listed, present};
+use crate::lists::{capitalized, distinct, listed, uncapitalized};
 use crate::report::document::{Document, Figure, Table, Text};
 use crate::report::output::table::latex::{escape, macro_name};
 use crate::report::wording::cells::{count_equal_faults, numbered};
@@ -138,24 +138,6 @@ impl Floats {
             .retain(|name| labels.take(Kind::Table, name));
     }
 
-    /// Returns a sentence that refers to all floats, after a space. It is empty without floats.
-    pub(super) fn references(&self) -> String {
-        let shown = self.figures.iter().filter(|named| !named.figure.is_blank());
-        let figures: Vec<String> = shown
-            .map(|named| format!("\\ref{{fig:{}}}", named.name))
-            .collect();
-        let tables = self.tables.iter();
-        let tables: Vec<String> = tables
-            .map(|table| format!("\\ref{{tab:{}}}", table.name))
-            .collect();
-        let floats = present([named("Figure", &figures), named("Table", &tables)]).join(" and ");
-        match figures.len() + tables.len() {
-            0 => String::new(),
-            1 => format!(" {floats} shows the measurements."),
-            _ => format!(" {floats} show the measurements."),
-        }
-    }
-
     /// Returns the paragraph with the caveats of the tables. It is empty without caveats.
     pub(super) fn caveats(&self) -> String {
         let caveats = self.tables.iter().flat_map(|table| table.caveats.clone());
@@ -170,7 +152,8 @@ impl Floats {
     }
 
     pub(super) fn tables_latex(&self) -> String {
-        let tables = self.tables.iter().map(Table::latex_on_wide_page);
+        let tables = self.tables.iter();
+        let tables = tables.map(|table| table_float(table, table.title()));
         let blank = self.blank_tables.iter();
         tables
             .chain(blank.map(|name| label_without_float(Kind::Table, name)))
@@ -240,12 +223,29 @@ fn label_without_float(kind: Kind, name: &str) -> String {
     )
 }
 
+/// Returns the sentence that refers to a float. ⚠ It belongs into the float's own file, so that an
+/// author who drops the float is left with no broken reference.
+fn reference(kind: Kind, name: &str, title: &str) -> String {
+    let subject = uncapitalized(title);
+    format!(
+        "{}~\\ref{{{}:{name}}} shows the {}.\n",
+        capitalized(kind.counter()),
+        kind.prefix(),
+        escape::escape(subject.trim_start_matches("the "))
+    )
+}
+
+/// Returns a table, after a sentence that says that it shows the `subject`.
+pub(super) fn table_float(table: &Table, subject: &str) -> String {
+    reference(Kind::Table, &table.name, subject) + &table.latex_on_wide_page()
+}
+
 /// Returns a figure whose label and file have the same name.
 pub(super) fn float(name: &str, figure: &Figure) -> String {
     figure_float(name, &format!("{GENERATED}/{name}"), figure)
 }
 
-/// Returns a figure with the label `fig:NAME`. The `path` of its plot has no extension.
+/// Returns a figure with the label `fig:NAME`, after a sentence that refers to it. The `path` of its plot has no extension.
 pub(super) fn figure_float(name: &str, path: &str, figure: &Figure) -> String {
     if figure.is_blank() {
         return label_without_float(Kind::Figure, name);
@@ -257,9 +257,10 @@ pub(super) fn figure_float(name: &str, path: &str, figure: &Figure) -> String {
         0.62
     };
     format!(
-        "\\begin{{figure}}[htbp]\n\\centering\n\
+        "{}\\begin{{figure}}[htbp]\n\\centering\n\
          \\includegraphics[width={width}\\linewidth,height=0.58\\textheight,keepaspectratio]{{{path}.pdf}}\n\
          \\caption{{{}. {}}}\n\\label{{fig:{name}}}\n\\end{{figure}}\n",
+        reference(Kind::Figure, name, &figure.title),
         escape::escape(&figure.title),
         escape::marked_up(figure.whole_caption().spans())
     )

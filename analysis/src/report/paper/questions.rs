@@ -123,10 +123,9 @@ impl PaperSection {
         let text: String = self.answer.iter().map(latex::paragraph).collect();
         let missing = self.missing_evidence;
         format!(
-            "{}{}{}\n{}{}",
+            "{}{}\n{}{}",
             missing.map_or(String::new(), |text| with_advice(text, command, data)),
             text.trim_end(),
-            self.floats.references(),
             list(&self.details),
             self.floats.caveats()
         )

@@ -2,14 +2,17 @@
 
 use telegraft_formats::settings::Setting;
 
+use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
-use crate::lists::{listed, present, text_if};
+use crate::lists::{distinct, listed, present, text_if};
 use crate::report::document::set_up_sentence;
-use crate::report::sections::finding::common_faults;
-use crate::report::sections::results::sweep;
+use crate::report::sections::results::{failover, sweep};
 use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope, title};
+
+/// More kinds of faults would not fit into a heading.
+const MAX_NAMED_FAULTS: usize = 3;
 
 /// For example `Throughput and latency by batch size`.
 pub(super) fn heading(context: &Context<'_>) -> String {
@@ -31,17 +34,14 @@ pub(super) fn heading(context: &Context<'_>) -> String {
 }
 
 fn subject(context: &Context<'_>) -> String {
-    let mut groups = sweep::groups(context);
+    let groups = sweep::groups(context);
     let has = |metric| groups.iter().any(|group| group.has(metric));
     let subject = if context.data.has_search() {
         "Highest rate within the SLO"
     } else if has(Metric::JoinTime) {
         "Membership change"
     } else if groups.iter().any(|group| group.has_faults()) {
-        groups.retain(|group| group.has_faults());
-        let is_brief = |faults: &String| !faults.contains(char::is_numeric);
-        let faults = common_faults(&groups).filter(is_brief);
-        return format!("Recovery from {}", faults.as_deref().unwrap_or("faults"));
+        return format!("Recovery from {}", faults(&groups));
     } else if has(Metric::ElectionTime) {
         "Election time"
     } else if has(Metric::DeliveryLatency) {
@@ -52,6 +52,15 @@ fn subject(context: &Context<'_>) -> String {
         "Throughput and latency"
     };
     subject.to_owned()
+}
+
+/// Names the kinds of faults. Their durations are measured, so a heading has none.
+fn faults(groups: &[&Group<'_>]) -> String {
+    let kinds = distinct(groups.iter().flat_map(|group| failover::fault_kinds(group)));
+    match kinds.len() {
+        1..=MAX_NAMED_FAULTS => listed(kinds, "and"),
+        _ => "faults".to_owned(),
+    }
 }
 
 /// What an experiment varied, and what its configurations have in common.

@@ -17,7 +17,7 @@ mod readings;
 mod sentence;
 
 pub(crate) use marks::Marks;
-pub(crate) use readings::{after_faults, common_faults, of_metrics, recovery};
+pub(crate) use readings::{after_faults, of_metrics, recovery};
 pub(crate) use sentence::{Form, paragraph, paragraph_in};
 use telegraft_formats::settings::Setting;
 

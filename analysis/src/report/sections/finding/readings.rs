@@ -181,7 +181,7 @@ fn unknown_outages(groups: &[&Group<'_>]) -> Vec<String> {
 
 /// Describes the faults, unless they differ in a way that the labels name. The caveats say where they
 /// left no quorum.
-pub(crate) fn common_faults(groups: &[&Group<'_>]) -> Option<String> {
+fn common_faults(groups: &[&Group<'_>]) -> Option<String> {
     if !groups.iter().all(|group| group.has(Metric::Outage)) {
         return None;
     }

@@ -107,9 +107,8 @@ pub(crate) fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group
 /// Describes the faults as far as the files name them: `a leader crash`, or `2 follower crashes
 /// with a loss of quorum`.
 pub(crate) fn faults(group: &Group<'_>) -> String {
-    // An interrupted trial may lack the later faults.
-    let run = group.included_runs.first().unwrap_or(&group.runs[0]);
-    let kinds = grouped_by(injected(run), |&row| (row.event.as_str(), &row.detail));
+    let run = typical_run(group);
+    let kinds = same_kinds(run);
     if kinds.is_empty() {
         return "a fault".to_owned();
     }
@@ -117,6 +116,21 @@ pub(crate) fn faults(group: &Group<'_>) -> String {
         fault_name(same_kind[0], same_kind.len()) + &duration_suffix(run, same_kind)
     });
     listed(names, "and") + &text_if(run.lost_quorum(), " with a loss of quorum")
+}
+
+/// Like [`faults`], one by one and without anything that was measured.
+pub(crate) fn fault_kinds(group: &Group<'_>) -> Vec<String> {
+    let kinds = same_kinds(typical_run(group)).into_iter();
+    kinds.map(|same| fault_name(same[0], same.len())).collect()
+}
+
+/// An interrupted trial may lack the later faults.
+fn typical_run<'a>(group: &Group<'a>) -> &'a Run {
+    group.included_runs.first().unwrap_or(&group.runs[0])
+}
+
+fn same_kinds(run: &Run) -> Vec<Vec<&EventRow>> {
+    grouped_by(injected(run), |&row| (row.event.as_str(), &row.detail))
 }
 
 /// Several faults may cause several outages, and a trial counts with its longest.
