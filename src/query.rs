@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use telegraft_analysis::report::is_user_table;
 use telegraft_analysis::report::query::{Filter, Output, Query, QueryError, is_saved_table};
+use telegraft_analysis::report::{Arguments, is_user_table};
 use telegraft_cluster::say;
 
 use crate::exit::{Exit, Failure};
@@ -70,7 +70,8 @@ impl QueryArgs {
         out: Option<&Path>,
         render: impl FnOnce(&Query) -> Result<Output, QueryError>,
     ) -> Result<Exit, Failure> {
-        let query = self.query()?;
+        let inputs = Arguments::parse(&self.paths)?.paths;
+        let query = self.query(&inputs)?;
         let out = if self.list { None } else { out };
         let rendered = if self.list {
             query.list()
@@ -82,7 +83,7 @@ impl QueryArgs {
             other => Failure::usage(other),
         })?;
         if let Some(out) = out {
-            out_file::prepare(out, &self.paths, is_saved_table)?;
+            out_file::prepare(out, &inputs, is_saved_table)?;
             fs::write(out, bytes).map_err(Failure::io(format!("write {}", out.display())))?;
             say!("Wrote {}", out.display());
         } else {
@@ -94,9 +95,10 @@ impl QueryArgs {
         Ok(Exit::Done)
     }
 
-    fn query(&self) -> Result<Query, Failure> {
-        self.user_table.check_paths(&self.paths)?;
-        let existing = self.paths.iter().filter(|path| path.exists());
+    /// `inputs` are the paths, without any NAME of `NAME=FILE`.
+    fn query(&self, inputs: &[PathBuf]) -> Result<Query, Failure> {
+        self.user_table.check_paths(inputs)?;
+        let existing = inputs.iter().filter(|path| path.exists());
         let (user_tables, results): (Vec<_>, Vec<_>) =
             existing.partition(|path| is_user_table(path));
         if !results.is_empty() && (!user_tables.is_empty() || self.user_table.is_given()) {

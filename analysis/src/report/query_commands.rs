@@ -2,7 +2,7 @@
 
 use super::document::Table;
 use super::query::dataset::{Dataset, same_name};
-use super::query::results::{OP, Results, Review, Split};
+use super::query::results::{OP, Results, Review, Split, TRIAL};
 use super::query::selection::Selection;
 use super::query::{
     Output, PlotFormat, PlotLayout, Query, QueryError, TableFormat, TableLayout, plot, table,
@@ -20,7 +20,7 @@ const GLYPH_WARNING: &str = "⚠ The table has characters that pdfLaTeX may lack
 impl Query {
     /// Lists the settings with their values, and the metrics.
     pub fn list(&self) -> Result<Output, QueryError> {
-        let split = split_by(&self.settings(&[OP.to_owned()]));
+        let split = self.split_by(&self.settings(&[OP.to_owned()]));
         self.select(&self.settings(&[]), None, split, true, |selection| {
             let mut list = selection.list();
             if self.choices.is_none() {
@@ -50,7 +50,7 @@ impl Query {
         self.select(
             &settings,
             None,
-            split_by(&settings),
+            self.split_by(&settings),
             is_for_programs,
             |selection| {
                 let (table, mut messages) = table::build_with_messages(selection, layout)?;
@@ -71,7 +71,7 @@ impl Query {
     /// Draws a plot.
     pub fn plot(&self, layout: &PlotLayout) -> Result<Output, QueryError> {
         let settings = self.settings(&[std::slice::from_ref(&layout.x), &layout.series].concat());
-        let split = split_by(&settings);
+        let split = self.split_by(&settings);
         let is_for_programs = matches!(layout.format, PlotFormat::Json);
         if layout.cdf {
             return self.select(&settings, None, split, is_for_programs, |selection| {
@@ -102,11 +102,17 @@ impl Query {
         }
     }
 
-    /// Returns the names of the dimensions that the query uses.
+    /// Returns the names of the dimensions whose values the output keeps apart.
     fn settings(&self, in_layout: &[String]) -> Vec<String> {
-        let filters = self.filters.iter().chain(&self.relative_to);
-        let names = filters.map(|filter| &filter.setting).chain(in_layout);
-        names.cloned().collect()
+        let references = self.relative_to.iter().map(|filter| &filter.setting);
+        references.chain(in_layout).cloned().collect()
+    }
+
+    /// Decides how configurations are split into rows.
+    fn split_by(&self, settings: &[String]) -> Split {
+        let filtered = self.filters.iter().map(|filter| &filter.setting);
+        let names: Vec<&str> = filtered.chain(settings).map(String::as_str).collect();
+        Split::by(&names)
     }
 
     /// `x_axis` names a setting or a metric.
@@ -128,7 +134,7 @@ impl Query {
                     .push((filter.setting.clone(), filter.values.clone()));
             }
             let table = user_table::read(&self.paths, &choices)?;
-            let dataset = UserDataset::new(&table);
+            let dataset = UserDataset::new(&table).for_programs(is_for_programs);
             return arrange(Selection::new(&dataset, &dataset.dimensions(), self)?);
         }
         let read = if split.is_over_time {
@@ -145,9 +151,19 @@ impl Query {
             verdict: verdict.headline,
             warn: warnings::marked_sentences,
         };
-        let dataset = Results::split(&context, split)
-            .with_review(review)
-            .for_programs(is_for_programs);
+        let mut dataset = Results::split(&context, split);
+        // A filter on the trials only selects them, but a plot over time has a line for each.
+        let is_trial = |name: &str| same_name(name, TRIAL);
+        let shows_trials =
+            settings.iter().any(|name| is_trial(name)) || x_axis.is_some_and(is_trial);
+        if self.filters.iter().any(|filter| is_trial(&filter.setting))
+            && !shows_trials
+            && !split.is_over_time
+        {
+            let trials = Selection::new(&dataset, &dataset.dimensions(), self)?.trials();
+            dataset = Results::split(&context, split.without_trials()).only_trials(&trials);
+        }
+        let dataset = dataset.with_review(review).for_programs(is_for_programs);
         arrange(Selection::new(&dataset, &dataset.dimensions(), self)?)
     }
 }
@@ -165,9 +181,4 @@ fn render(table: &Table, layout: &TableLayout, max_width: usize) -> String {
             serde_json::to_string(&table.json()).expect("a table is valid JSON") + "\n"
         }
     }
-}
-
-/// Decides how configurations are split into rows.
-fn split_by(settings: &[String]) -> Split {
-    Split::by(&settings.iter().map(String::as_str).collect::<Vec<_>>())
 }

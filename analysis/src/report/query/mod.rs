@@ -42,7 +42,7 @@ use crate::AnalysisError;
 /// What to read, and which part of it to show.
 #[derive(Clone, Debug, Default)]
 pub struct Query {
-    /// Result directories, or a user's CSV files.
+    /// Result directories, or a user's CSV files. `NAME=FILE,FILE` gives files a label.
     pub paths: Vec<PathBuf>,
     /// How to read a user's CSV files; `None` for Telegraft's own results.
     pub choices: Option<Choices>,
