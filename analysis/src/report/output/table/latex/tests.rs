@@ -30,7 +30,7 @@ fn a_table_takes_two_columns_only_if_it_needs_them() {
     assert!(wide.contains("\\begin{table*}[htbp]"), "{wide}");
     let wider = table(&["write-heavy"; 9], 5).latex();
     assert!(
-        wider.contains("\\ifdim\\textwidth<452pt \\def\\TableFloat{sidewaystable*}\\fi"),
+        wider.contains("\\ifdim\\textwidth\\string<452pt \\def\\TableFloat{sidewaystable*}\\fi"),
         "{wider}"
     );
     let widest = table(&["write-heavy"; 11], 5).latex();
