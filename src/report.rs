@@ -65,7 +65,8 @@ results. Their path is relative to the Markdown file.";
 
 /// Generate a report from stored results.
 ///
-/// The report needs only the files in the result directories. Several directories give one report. Results of several load
+/// The report needs only the files in the result directories. Several directories give one report, with a section
+/// for each experiment (at most 250). Results of several load
 /// generators (`telegraft load --shard`) are merged exactly, and a missing shard is reported.
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
@@ -85,10 +86,10 @@ pub(crate) struct Args {
     /// `cargo bench --bench FILE -- --save-baseline NAME` saves one.
     #[arg(long, value_name = "NAME", help_heading = "Criterion", conflicts_with_all = ["paper", "write_up"])]
     baseline: Option<String>,
-    /// Where to write the report [default: the first DIR, or NAME-report for NAME.csv].
+    /// Where to write the report [default: DIR, NAME-report for NAME.csv, or A+B-report for A and B].
     ///
     /// With `--export json`, this is the file [default: stdout]. With `--export hdr-percentiles`, it is
-    /// the directory [default: `hdr-percentiles` in the first DIR, or stdout for a log with one
+    /// the directory [default: `hdr-percentiles` in the default of a report, or stdout for a log with one
     /// distribution].
     #[arg(long, value_name = "PATH", help_heading = heading::OUTPUT)]
     out: Option<PathBuf>,
@@ -143,8 +144,7 @@ enum Export {
 pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     let arguments = Arguments::parse(&args.directories)?;
     args.directories.clone_from(&arguments.paths);
-    // clap requires a directory.
-    let default_directory = default_out(&args.directories[0]);
+    let default_directory = default_out(&args.directories);
     let out = args.out.as_ref().unwrap_or(&default_directory);
     let is_output_file =
         |path: &PathBuf| path.is_file() && path.canonicalize().ok() == out.canonicalize().ok();
@@ -198,19 +198,17 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         }
         _ => "the same command with --details".to_owned(),
     };
-    publish::publish(
-        &draft_of(&arguments, percentiles)?.with_png(args.png),
-        &args.directories,
-        out,
-        &details,
-        |draft, footer| {
-            if args.quiet {
-                Ok(String::new())
-            } else {
-                args.report.text(draft, footer)
-            }
-        },
-    )?;
+    let draft = draft_of(&arguments, percentiles)?.with_png(args.png);
+    for note in draft.notes() {
+        say!("note: {note}");
+    }
+    publish::publish(&draft, &args.directories, out, &details, |draft, footer| {
+        if args.quiet {
+            Ok(String::new())
+        } else {
+            args.report.text(draft, footer)
+        }
+    })?;
     if !args.quiet && (args.out.is_some() || args.directories.len() > 1) {
         say!("Report: {}", out.join("report.md").display());
     }

@@ -63,6 +63,27 @@ pub enum AnalysisError {
         /// The first bad line.
         problem: Problem,
     },
+    /// Two experiments would have the same files and macros.
+    #[error(
+        "the names {one:?} and {other:?} would give the same files and macros, which have only \
+         the first 40 letters and digits of a name, in one case: change one of them"
+    )]
+    SimilarNames {
+        /// The earlier name.
+        one: String,
+        /// The later name.
+        other: String,
+    },
+    /// The results have more experiments than one report or paper can have.
+    #[error(
+        "the results have {count} experiments, but at most {} are allowed: give fewer \
+         directories, or join some with NAME=DIR,DIR",
+        report::outline::MAX_EXPERIMENTS
+    )]
+    TooManyExperiments {
+        /// Their number.
+        count: usize,
+    },
     /// The file has no histogram in the HdrHistogram log format.
     #[error("{}: it has no histogram{reason}", path.display())]
     NoHistogram {

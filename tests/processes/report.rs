@@ -32,14 +32,14 @@ fn one_report_covers_several_directories_and_its_path_is_printed() {
     let (well, open) = (copy("well", dir.path()), copy("open", dir.path()));
 
     let (output, stderr) = report(&[&well, &open], &["--details"]);
-    let first = well.join("report.md");
+    let first = dir.path().join("open+well-report/report.md");
     assert_eq!(stderr, format!("Report: {}\n", first.display()));
     let text = fs::read_to_string(&first).expect("a report");
     assert!(
         text.contains("\n| well | ") && text.contains("\n| open | "),
         "{text}"
     );
-    assert!(!open.join("report.md").exists());
+    assert!(!open.join("report.md").exists() && !well.join("report.md").exists());
     let stdout = String::from_utf8_lossy(&output.stdout);
     assert!(
         stdout.contains("Comparison with the original of 2023"),

@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use crate::AnalysisError;
-use crate::input::locate::unreadable;
+use crate::input::criterion::is_criterion;
+use crate::input::locate::{has_results, is_report, unreadable};
 
 /// The results that a user has given.
 #[derive(Clone, Debug, Default)]
@@ -29,7 +30,8 @@ impl Arguments {
         }
     }
 
-    /// Splits each `NAME=DIR,DIR` that does not exist as a path.
+    /// Splits each `NAME=DIR,DIR` that does not exist as a path. Earlier reports among the results
+    /// are ignored, so that `results/*` can be given again.
     ///
     /// # Errors
     /// Such an argument lacks its name, or one of its directories does not exist.
@@ -52,26 +54,46 @@ impl Arguments {
             }
             arguments.named.push(named);
         }
+        if !arguments.paths.iter().all(|path| is_earlier_report(path)) {
+            arguments.paths.retain(|path| !is_earlier_report(path));
+        }
         Ok(arguments)
     }
+}
+
+fn is_earlier_report(path: &Path) -> bool {
+    path.is_dir() && is_report(path) && !has_results(path) && !is_criterion(path)
 }
 
 impl NamedPaths {
     fn parse(word: &Path) -> Option<NamedPaths> {
         let (name, list) = word.to_str()?.split_once('=')?;
-        if word.symlink_metadata().is_ok() || name.contains('/') {
+        if word.symlink_metadata().is_ok() {
             return None;
         }
         // A directory's own name may have a comma.
-        let paths = if Path::new(list).exists() {
+        let paths: Vec<PathBuf> = if Path::new(list).exists() {
             vec![list.into()]
         } else {
             list.split(',').map(PathBuf::from).collect()
         };
+        // `results/rtt=5` is more likely a mistyped path than a name.
+        if name.contains('/') && !paths.iter().any(|path| path.exists()) {
+            return None;
+        }
         Some(NamedPaths {
             name: name.trim().to_owned(),
             paths,
         })
+    }
+
+    /// Says that `path` is not in this experiment.
+    pub(crate) fn ignored(&self, path: &Path) -> String {
+        format!(
+            "{} is not in the experiment {}: the exam, stress runs and criterion keep their own sections.",
+            path.display(),
+            self.name
+        )
     }
 
     fn fault(&self) -> Option<String> {

@@ -22,7 +22,7 @@ use crate::lists::grouped_by;
 /// The content of one result directory or several.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Data {
-    /// The directories, in the user's order.
+    /// The directories, in the user's order, except as `precedence.rs` says.
     pub(crate) sources: Vec<Source>,
     /// The runs, in the order of the directories and their files.
     pub(crate) runs: Vec<Run>,
@@ -59,6 +59,10 @@ pub(crate) struct Source {
     /// The directory's name, or its path if several directories have the same name.
     pub(crate) name: String,
     pub(crate) path: PathBuf,
+    /// The same for all spellings of the path.
+    pub(crate) canonical_path: PathBuf,
+    /// Its index among all directories of the command line.
+    pub(crate) position: usize,
     /// Whether the user named a directory above it, and not the directory itself.
     pub(crate) is_nested: bool,
     /// The text of `suite.toml`.

@@ -29,7 +29,7 @@ pub(crate) struct Experiment {
     pub(crate) name: Option<String>,
     /// Indexes into [`Data::sources`], in the user's order.
     pub(crate) directories: Vec<usize>,
-    /// Where the command line has it: the index of its first directory that no earlier experiment has.
+    /// Where the command line has it: the position of its first directory that no earlier experiment has.
     pub(crate) position: usize,
 }
 
@@ -68,24 +68,44 @@ impl Data {
             .map(|at| Directory::new(self, at))
             .collect();
         for chain in guess(self, &unnamed) {
+            let directories: Vec<usize> = chain.iter().map(|directory| directory.index).collect();
             experiments.push(Experiment {
                 name: None,
-                position: chain[0].index,
-                directories: chain.iter().map(|directory| directory.index).collect(),
+                position: self.first_position(&directories),
+                directories,
             });
         }
         experiments.sort_by_key(|experiment| experiment.position);
         experiments
     }
 
+    /// Returns the earliest position of these directories on the command line.
+    pub(crate) fn first_position(&self, directories: &[usize]) -> usize {
+        let positions = directories.iter().map(|at| self.sources[*at].position);
+        positions.min().unwrap_or(usize::MAX)
+    }
+
+    /// Names the directories that keep their sections, although the user put them into an experiment.
+    pub(crate) fn ignored_names(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        for named in &self.named {
+            let mut directories = self.directories_of(named);
+            directories.retain(|at| self.has_own_sections(*at));
+            notes.extend(
+                directories
+                    .iter()
+                    .map(|at| named.ignored(&self.sources[*at].path)),
+            );
+        }
+        notes
+    }
+
     /// Returns the directories of a named experiment that were read.
-    pub(crate) fn directories_of(&self, named: &NamedPaths) -> Vec<usize> {
-        let paths: Vec<PathBuf> = self
-            .sources
-            .iter()
-            .map(|source| canonical(&source.path))
-            .collect();
-        let index = |path| paths.iter().position(|other| other == path);
+    fn directories_of(&self, named: &NamedPaths) -> Vec<usize> {
+        let index = |path: &PathBuf| {
+            let mut sources = self.sources.iter();
+            sources.position(|source| source.canonical_path == *path)
+        };
         named.paths.iter().filter_map(index).collect()
     }
 
@@ -137,7 +157,7 @@ impl Data {
             }
             let first_new = directories.iter().find(|at| !earlier.contains(at));
             let previous = experiments.last().map_or(0, |previous| previous.position);
-            let position = first_new.copied().unwrap_or(previous);
+            let position = first_new.map_or(previous, |at| self.sources[*at].position);
             earlier.extend(&directories);
             experiments.push(Experiment {
                 name: Some(same_name[0].name.clone()),

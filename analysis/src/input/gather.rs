@@ -1,4 +1,4 @@
-//! Reads several result directories into one [`Data`].
+//! Reads result directories, and gathers any of them into one [`Data`].
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -13,148 +13,196 @@ use crate::input::read::{self, Directory};
 use crate::input::run::Run;
 use crate::input::{
     busy_disk, completeness, definition, drawn_runs, fault_schedule, hosts, locate,
-    machine_and_build, shards,
+    machine_and_build, precedence, shards,
 };
 
-impl Data {
+/// Returns the indexes of the runs that keep their per-second values.
+type ChooseDrawn = fn(&[&Run]) -> HashSet<usize>;
+
+/// Result directories, each read once and apart from the others.
+#[derive(Clone)]
+pub(crate) struct Directories {
+    /// In the order of the command line.
+    all: Vec<Directory>,
+    /// The paths that are ignored.
+    skipped: Vec<Problem>,
+    choose_drawn: ChooseDrawn,
+}
+
+impl Directories {
     /// Reads the result directories at `paths`. A path can also be a directory of result
     /// directories, or a file of runs.
     ///
     /// # Errors
     /// A path does not exist, or there are no results in it.
-    pub(crate) fn read(paths: &[PathBuf]) -> Result<Data, AnalysisError> {
-        Data::read_keeping_seconds(paths, drawn_runs::choose)
-    }
-
-    /// Like [`Data::read`], but every run keeps its per-second values.
-    pub(crate) fn read_with_seconds(paths: &[PathBuf]) -> Result<Data, AnalysisError> {
-        Data::read_keeping_seconds(paths, |runs| (0..runs.len()).collect())
+    pub(crate) fn read(paths: &[PathBuf]) -> Result<Directories, AnalysisError> {
+        Directories::read_keeping_seconds(paths, drawn_runs::choose)
     }
 
     fn read_keeping_seconds(
         paths: &[PathBuf],
-        choose_drawn: fn(&[&Run]) -> HashSet<usize>,
-    ) -> Result<Data, AnalysisError> {
-        let Located {
-            directories,
-            nested,
-            problems,
-        } = locate_all(paths)?;
+        choose_drawn: ChooseDrawn,
+    ) -> Result<Directories, AnalysisError> {
+        let located = locate_all(paths)?;
+        let mut all = Vec::new();
+        for path in &located.directories {
+            let mut directory = read_directory(path, choose_drawn)?;
+            directory.source.position = all.len();
+            directory.source.is_nested = located.nested.contains(path);
+            all.push(directory);
+        }
+        Ok(Directories {
+            all,
+            skipped: located.problems,
+            choose_drawn,
+        })
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.all.len()
+    }
+
+    /// Returns the directories at these [`Source::position`]s, as if no other had been read.
+    pub(crate) fn select(&self, positions: impl Iterator<Item = usize>) -> Directories {
+        Directories {
+            all: positions.map(|at| self.all[at].clone()).collect(),
+            skipped: Vec::new(),
+            choose_drawn: self.choose_drawn,
+        }
+    }
+
+    pub(crate) fn gather(mut self) -> Data {
+        precedence::sort(&mut self.all);
         let mut data = Data {
-            problems,
+            problems: self.skipped,
             ..Data::default()
         };
-        let mut opened = Vec::new();
-        for (path, name) in directories.iter().zip(names(&directories)) {
-            opened.push(data.open(path, name)?);
+        number(&mut self.all);
+        mark_missing_rows(&mut self.all);
+        let has_several = self.all.len() > 1;
+        let names = names(&self.all);
+        for (directory, name) in self.all.into_iter().zip(names) {
+            data.add(directory, name, has_several);
         }
-        for source in &mut data.sources {
-            source.is_nested = nested.contains(&source.path);
-        }
-        mark_missing_rows(&mut opened);
-        let all_runs: Vec<&Run> = opened
-            .iter()
-            .flat_map(|directory| &directory.runs)
-            .collect();
-        let drawn = choose_drawn(&all_runs);
-        for (index, mut directory) in opened.into_iter().enumerate() {
-            let offset = data.runs.len();
-            let drawn_here =
-                (0..directory.runs.len()).filter(|run| drawn.contains(&(offset + run)));
-            directory.read_large_files(&drawn_here.collect(), &data.sources[index].workloads);
-            let incomplete = directory.runs.iter().filter_map(completeness::problem);
-            directory.problems.extend(incomplete);
-            let mut problems = read::truncate_problems(directory.problems);
-            let name = &data.sources[index].name;
-            let is_file = directories[index].is_file();
-            for problem in &mut problems {
-                let is_setup_change = directory.changed_setup_files.contains(&problem.file);
-                if is_file && problem.file == RunRow::FILE {
-                    problem.file.clone_from(name);
-                } else if directories.len() > 1 {
-                    problem.file = format!("{name}/{}", problem.file);
-                }
-                if is_setup_change {
-                    data.changed_setup_files.push(problem.file.clone());
-                }
-            }
-            data.lost_runs += directory.lost_runs.len();
-            data.failed_audits.append(&mut directory.failed_audits);
-            data.situations.append(&mut directory.situations);
-            data.problems.append(&mut problems);
-            data.runs.append(&mut directory.runs);
-            data.stress.append(&mut directory.stress);
+        if has_several {
+            limit_timelines(&mut data.runs, self.choose_drawn);
         }
         shards::merge(&mut data);
         fault_schedule::assign(&mut data);
         definition::assign_variants(&mut data);
         data.name_runs();
         data.choose_subject();
-        Ok(data)
+        data
+    }
+}
+
+fn read_directory(path: &Path, choose_drawn: ChooseDrawn) -> Result<Directory, AnalysisError> {
+    let mut directory = Directory::open(path)?;
+    let suite = directory.loaded_suite();
+    let workloads = inline_workloads(&path.join("suite.toml").to_string_lossy());
+    let source = Source {
+        path: path.to_owned(),
+        canonical_path: locate::canonical(path),
+        planned_trials: directory.planned_trials(suite.as_ref()),
+        workloads: workloads.unwrap_or_default(),
+        systems: directory.systems(),
+        runs: directory.runs.len(),
+        ..std::mem::take(&mut directory.source)
+    };
+    for run in &mut directory.runs {
+        describe(run, &source);
+    }
+    busy_disk::assign(&mut directory.runs);
+    mark_missing_rows(std::slice::from_mut(&mut directory));
+    let drawn = choose_drawn(&directory.runs.iter().collect::<Vec<_>>());
+    directory.read_large_files(&drawn.into_iter().collect(), &source.workloads);
+    directory.source = source;
+    Ok(directory)
+}
+
+/// Adds to a run what only its directory knows.
+fn describe(run: &mut Run, source: &Source) {
+    let resumed_on = source
+        .later_testbeds
+        .iter()
+        .rfind(|testbed| testbed.runs.contains(&run.config().run_id));
+    let testbed = resumed_on.or(source.testbed.as_ref());
+    run.write_path = testbed.and_then(|testbed| hosts::write_path(testbed, run.config()));
+    run.is_probe = source.is_search();
+    let mut probes = source.probes.iter();
+    run.met_slo = probes.any(|probe| probe.meets && probe.nth == run.config().trial as usize);
+    let mut workloads = source.workloads.iter();
+    if let Some(workload) = workloads.find(|known| known.name == run.config().workload) {
+        run.load_shape = LoadShape::new(workload, run.config());
+        run.error_limit = Some(workload.error_limit());
+    }
+    run.forget_unmeasured_hosts();
+}
+
+/// Chooses again among the timelines of all directories, so that their number stays bounded.
+fn limit_timelines(runs: &mut [Run], choose_drawn: ChooseDrawn) {
+    let with_timeline: Vec<&mut Run> = runs
+        .iter_mut()
+        .filter(|run| run.timeline.is_some())
+        .collect();
+    let drawn = choose_drawn(&with_timeline.iter().map(|run| &**run).collect::<Vec<_>>());
+    for (at, run) in with_timeline.into_iter().enumerate() {
+        if !drawn.contains(&at) {
+            run.timeline = None;
+        }
+    }
+}
+
+impl Data {
+    /// See [`Directories::read`].
+    pub(crate) fn read(paths: &[PathBuf]) -> Result<Data, AnalysisError> {
+        Ok(Directories::read(paths)?.gather())
     }
 
-    /// Reads the small files of a directory, and adds it to the sources.
-    fn open(&mut self, path: &Path, name: String) -> Result<Directory, AnalysisError> {
-        let mut directory = Directory::open(path)?;
+    /// Like [`Data::read`], but every run keeps its per-second values.
+    pub(crate) fn read_with_seconds(paths: &[PathBuf]) -> Result<Data, AnalysisError> {
+        let choose_all = |runs: &[&Run]| (0..runs.len()).collect();
+        Ok(Directories::read_keeping_seconds(paths, choose_all)?.gather())
+    }
+
+    fn add(&mut self, mut directory: Directory, name: String, has_several: bool) {
+        directory.source.name = name;
+        self.add_problems(&mut directory, has_several);
+        self.sources.push(directory.source);
+        self.lost_runs += directory.lost_runs.len();
+        self.failed_audits.append(&mut directory.failed_audits);
+        self.situations.append(&mut directory.situations);
+        self.runs.append(&mut directory.runs);
+        self.stress.append(&mut directory.stress);
+    }
+
+    /// Takes the problems of a directory, and gives their files the names that readers see.
+    fn add_problems(&mut self, directory: &mut Directory, has_several: bool) {
+        let Source { name, path, .. } = &directory.source;
+        let is_file = path.is_file();
         if let Some(problem) = directory.unreadable.take() {
-            let file_path = if path.is_dir() {
-                path.join(&problem.file)
+            let file_path = if is_file {
+                path.clone()
             } else {
-                path.to_owned()
+                path.join(&problem.file)
             };
             let file = file_path.display().to_string();
             self.unreadable.get_or_insert(Problem { file, ..problem });
         }
-        let suite = directory.loaded_suite();
-        let workloads = inline_workloads(&path.join("suite.toml").to_string_lossy());
-        let source = Source {
-            name,
-            path: path.to_owned(),
-            planned_trials: directory.planned_trials(suite.as_ref()),
-            workloads: workloads.unwrap_or_default(),
-            systems: directory.systems(),
-            runs: directory.runs.len(),
-            ..std::mem::take(&mut directory.source)
-        };
-        let has_same_setup = |other: &Source| {
-            machine_and_build::same(other.environment.as_ref(), source.environment.as_ref())
-                && machine_and_build::same_hosts(other.testbed.as_ref(), source.testbed.as_ref())
-        };
-        let index = self.sources.len();
-        let machine_and_build = self
-            .sources
-            .iter()
-            .position(has_same_setup)
-            .unwrap_or(index);
-        for stress in &mut directory.stress {
-            stress.source = index;
-        }
-        for situation in &mut directory.situations {
-            situation.source = index;
-        }
-        for run in &mut directory.runs {
-            let resumed_on = source
-                .later_testbeds
-                .iter()
-                .rfind(|testbed| testbed.runs.contains(&run.config().run_id));
-            let testbed = resumed_on.or(source.testbed.as_ref());
-            run.write_path = testbed.and_then(|testbed| hosts::write_path(testbed, run.config()));
-            run.is_probe = source.is_search();
-            let mut probes = source.probes.iter();
-            run.met_slo =
-                probes.any(|probe| probe.meets && probe.nth == run.config().trial as usize);
-            let mut workloads = source.workloads.iter();
-            if let Some(workload) = workloads.find(|known| known.name == run.config().workload) {
-                run.load_shape = LoadShape::new(workload, run.config());
-                run.error_limit = Some(workload.error_limit());
+        let mut problems = std::mem::take(&mut directory.problems);
+        problems.extend(directory.runs.iter().filter_map(completeness::problem));
+        for mut problem in read::truncate_problems(problems) {
+            let is_setup_change = directory.changed_setup_files.contains(&problem.file);
+            if is_file && problem.file == RunRow::FILE {
+                problem.file.clone_from(name);
+            } else if has_several {
+                problem.file = format!("{name}/{}", problem.file);
             }
-            run.forget_unmeasured_hosts();
-            run.source = index;
-            run.machine_and_build = machine_and_build;
+            if is_setup_change {
+                self.changed_setup_files.push(problem.file.clone());
+            }
+            self.problems.push(problem);
         }
-        busy_disk::assign(&mut directory.runs);
-        self.sources.push(source);
-        Ok(directory)
     }
 
     /// Adds the directory to the names of runs that several directories have.
@@ -212,6 +260,30 @@ fn locate_all(paths: &[PathBuf]) -> Result<Located, AnalysisError> {
     Ok(located)
 }
 
+/// Tells the results the index of their directory, and of the first one with the same machine and build.
+fn number(directories: &mut [Directory]) {
+    for index in 0..directories.len() {
+        let source = &directories[index].source;
+        let has_same_setup = |other: &Directory| {
+            let other = &other.source;
+            machine_and_build::same(other.environment.as_ref(), source.environment.as_ref())
+                && machine_and_build::same_hosts(other.testbed.as_ref(), source.testbed.as_ref())
+        };
+        let machine_and_build = directories[..index].iter().position(has_same_setup);
+        let directory = &mut directories[index];
+        for stress in &mut directory.stress {
+            stress.source = index;
+        }
+        for situation in &mut directory.situations {
+            situation.source = index;
+        }
+        for run in &mut directory.runs {
+            run.source = index;
+            run.machine_and_build = machine_and_build.unwrap_or(index);
+        }
+    }
+}
+
 /// Notes in each run which of its rows are missing.
 fn mark_missing_rows(opened: &mut [Directory]) {
     let all_runs: Vec<&Run> = opened
@@ -226,23 +298,15 @@ fn mark_missing_rows(opened: &mut [Directory]) {
 }
 
 /// Returns the last part of each path, or all whole paths if two last parts are equal.
-fn names(directories: &[PathBuf]) -> Vec<String> {
-    let last_component = |path: &Path| {
+fn names(directories: &[Directory]) -> Vec<String> {
+    let paths = || directories.iter().map(|directory| &directory.source.path);
+    let last_component = |path: &PathBuf| {
         let name = path.file_name().unwrap_or(path.as_os_str());
         name.to_string_lossy().into_owned()
     };
-    let unique: BTreeSet<String> = directories
-        .iter()
-        .map(|path| last_component(path))
-        .collect();
+    let unique: BTreeSet<String> = paths().map(last_component).collect();
     if unique.len() == directories.len() {
-        return directories
-            .iter()
-            .map(|path| last_component(path))
-            .collect();
+        return paths().map(last_component).collect();
     }
-    directories
-        .iter()
-        .map(|path| path.display().to_string())
-        .collect()
+    paths().map(|path| path.display().to_string()).collect()
 }

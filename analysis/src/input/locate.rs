@@ -12,6 +12,7 @@ use telegraft_formats::results::{
 use crate::input::audit_row::AuditRow;
 use crate::input::criterion::is_criterion;
 use crate::io_failure;
+use crate::lists::{distinct, join_non_empty};
 
 /// The file that `stress --situations` writes.
 pub(super) const SITUATIONS: &str = "situations.json";
@@ -32,6 +33,9 @@ const COMPANION_FILES: [&str; 7] = [
 
 /// The directories that reports and exports create.
 const GENERATED: [&str; 3] = ["tables", "plots", "hdr-percentiles"];
+
+/// The names of several inputs are cut after this many characters, so that they fit a file name.
+const MAX_OUT_CHARS: usize = 56;
 
 /// The reason why the second mention of a result directory is ignored.
 pub(super) const GIVEN_TWICE: &str = "it was given twice: the duplicate is ignored";
@@ -123,9 +127,43 @@ pub fn is_user_table(path: &Path) -> bool {
     path.is_file() && for_each_row(path, |_, _: AuditRow| ()).is_err()
 }
 
-/// Returns the directory for the report of `path`: the result directory itself, or `NAME-report`
-/// beside a lone file or criterion's directory.
-pub fn default_out(path: &Path) -> PathBuf {
+/// Returns the directory for the report of `paths`. That of several is `A+B-report` beside one of
+/// them, in any order, so that it replaces the report of none.
+pub fn default_out(paths: &[PathBuf]) -> PathBuf {
+    let mut paths: Vec<&Path> = paths.iter().map(|path| enclosing_results(path)).collect();
+    paths.sort_by_cached_key(|path| canonical(path));
+    paths.dedup_by_key(|path| canonical(path));
+    if let [only] = paths[..] {
+        return own_out(only);
+    }
+    let resolved: Vec<PathBuf> = paths.iter().map(|path| canonical(path)).collect();
+    let names = resolved.iter().map(|path| {
+        let name = if path.is_file() {
+            path.file_stem()
+        } else {
+            path.file_name()
+        };
+        name.unwrap_or_default().to_string_lossy().into_owned()
+    });
+    let mut name = join_non_empty(names, "+");
+    let are_siblings = distinct(resolved.iter().map(|path| path.parent())).len() == 1;
+    if !are_siblings || name.chars().count() > MAX_OUT_CHARS {
+        let mut checksum = flate2::Crc::new();
+        for path in &resolved {
+            checksum.update(path.as_os_str().as_encoded_bytes());
+        }
+        let beginning: String = name.chars().take(MAX_OUT_CHARS).collect();
+        name = format!("{beginning}-{:08x}", checksum.sum());
+    }
+    let name = name + "-report";
+    match paths.first() {
+        Some(first) if first.file_name().is_some() => first.with_file_name(name),
+        _ => name.into(),
+    }
+}
+
+/// Returns the result directory itself, or `NAME-report` beside a lone file or criterion's directory.
+fn own_out(path: &Path) -> PathBuf {
     if is_criterion(path) {
         // `.` has no name.
         let resolved = match path.file_name() {
@@ -138,7 +176,6 @@ pub fn default_out(path: &Path) -> PathBuf {
             path.file_name().unwrap_or_default().display()
         ));
     }
-    let path = enclosing_results(path);
     match path.file_stem() {
         Some(stem) if path.is_file() => path.with_file_name(format!("{}-report", stem.display())),
         _ => path.to_owned(),
@@ -201,7 +238,7 @@ pub(crate) fn has_results(path: &Path) -> bool {
 }
 
 /// Whether a directory has nothing but a report or a paper.
-fn is_report(path: &Path) -> bool {
+pub(super) fn is_report(path: &Path) -> bool {
     if GENERATED.iter().any(|name| path.ends_with(name)) {
         return true;
     }

@@ -25,6 +25,7 @@
 //! | `shards.rs`, `slo.rs` | merging shards, and checking SLOs |
 //! | `definition.rs`, `fault_schedule.rs` | the settings that come from `suite.toml`: `variant` and `fault` |
 //! | `subject.rs` | which system the findings are about, and its results alone |
+//! | `precedence.rs` | which of two measurements of a user's program counts |
 //! | `gather.rs` | reading all directories |
 //! | `experiments.rs` | which directories are one experiment |
 
@@ -60,8 +61,9 @@ mod completeness;
 pub(crate) mod drawn_runs;
 mod failures;
 pub(crate) mod fault_schedule;
-mod gather;
+pub(crate) mod gather;
 mod old_faults;
+mod precedence;
 mod read;
 pub(crate) mod slo;
 mod subject;

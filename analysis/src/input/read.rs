@@ -44,7 +44,7 @@ const MAX_PROBLEMS_PER_FILE: usize = 5 * MAX_PROBLEMS;
 const MAX_WITHOUT_ROW: usize = 1_000;
 
 /// The content of a result directory, or of a file of runs alone.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Directory {
     /// The directory, if it should have the files that accompany runs.
     dir: Option<ResultDir>,

@@ -15,7 +15,7 @@ use crate::input::run::Run;
 use crate::input::situations::{Situation, SituationOutcome};
 use crate::input::stress::{Stress, StressOutcome};
 use crate::input::system::{Subject, has_system_file, is_null_system};
-use crate::lists::distinct;
+use crate::lists::{distinct, grouped_by};
 
 impl Data {
     /// Returns the directory and the name of each tested system, except the null system.
@@ -67,7 +67,7 @@ impl Data {
             notes.push(format!("The verdict and the findings are about {name}, the first of your programs in these results."));
         }
         if directories > 1 {
-            notes.push(format!("The code of {name} may have changed, so its directories are not pooled. Each finding comes from the first directory that has its experiment. Violations are reported from all directories."));
+            notes.push(format!("The code of {name} may have changed, so its directories are not pooled. If several have the same experiment, the newest finished one counts, unless it is a draft. Violations are reported from all directories."));
         }
         self.subject = self.subject_named(name);
         if self.subject.is_program() && !notes.is_empty() {
@@ -165,25 +165,25 @@ impl Data {
         let is_kept =
             |stress: &&Stress| is_violated(stress) || self.run_of(stress).is_none_or(is_new);
         self.stress = self.stress.iter().filter(is_kept).cloned().collect();
-        let runs_before = self.runs.len();
+        let mut dropped = Vec::new();
+        let is_repeated =
+            |run: &mut Run| !is_new(run) && !run.rows.iter().any(|row| is_violation(&row.audit));
+        let runs = self.runs.extract_if(.., is_repeated);
+        dropped.extend(runs.map(|run| (run.source, "run")));
         let all_situations = self.situations.clone();
-        self.runs
-            .retain(|run| is_new(run) || run.rows.iter().any(|row| is_violation(&row.audit)));
-        self.situations.retain(|situation| {
+        let situations = self.situations.extract_if(.., |situation| {
             let is_earlier =
                 |other: &Situation| other.source < situation.source && other.name == situation.name;
-            situation.outcome == SituationOutcome::Violated
-                || !all_situations.iter().any(is_earlier)
+            situation.outcome != SituationOutcome::Violated && all_situations.iter().any(is_earlier)
         });
-        let dropped_runs = runs_before - self.runs.len();
-        let dropped_situations = all_situations.len() - self.situations.len();
-        for (count, noun) in [(dropped_runs, "run"), (dropped_situations, "situation")] {
-            if count == 0 {
-                continue;
-            }
-            let repeated = counted(count, noun);
-            let note = format!("Repeated experiments, excluded from the findings: {repeated}.");
-            self.unused.push(note);
+        dropped.extend(situations.map(|situation| (situation.source, "situation")));
+        for alike in grouped_by(dropped, |kind| *kind) {
+            let (source, noun) = alike[0];
+            self.unused.push(format!(
+                "Repeated experiments, excluded from the findings: {} of {}.",
+                counted(alike.len(), noun),
+                self.sources[source].name
+            ));
         }
     }
 

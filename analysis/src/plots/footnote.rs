@@ -4,7 +4,7 @@ use super::canvas::Canvas;
 use super::drawing::Anchor;
 use super::style::Paint;
 use super::text::{FontStyle, LINE_HEIGHT, float, wrap_whole};
-use super::{Plot, pdf, svg};
+use super::{Plot, svg};
 use crate::lists::text_if;
 
 /// The fonts of PDF and PNG lack the warning sign of the tables. LaTeX's tables have this sign too.
@@ -46,7 +46,6 @@ impl Plot {
         let behind = canvas.finish(drawing.producer).elements;
         drawing.elements.splice(..0, behind);
         self.svg = svg::svg(drawing, &self.name, &self.title, &self.alt);
-        self.pdf = pdf::pdf(drawing, &self.title, &self.alt);
         self
     }
 }

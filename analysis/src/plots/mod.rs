@@ -26,7 +26,7 @@ mod png;
 mod scale;
 mod stack;
 mod style;
-mod svg;
+pub(crate) mod svg;
 mod text;
 mod time;
 
@@ -88,10 +88,15 @@ pub(crate) struct Plot {
     /// left out. May be empty.
     pub(crate) caption: String,
     pub(crate) svg: String,
-    /// The same plot in light colours, for papers.
-    pub(crate) pdf: Vec<u8>,
-    /// The source of the PNG, which is rendered only on demand.
+    /// The source of the PDF and the PNG, which are rendered only on demand.
     pub(crate) drawing: Drawing,
+}
+
+impl Plot {
+    /// Returns the same plot in light colours, for papers.
+    pub(crate) fn pdf(&self) -> Vec<u8> {
+        pdf::pdf(&self.drawing, &self.title, &self.alt)
+    }
 }
 
 /// The name and title of a plot.
@@ -179,7 +184,6 @@ impl Heading {
         let name = text::slug(&self.name);
         Plot {
             svg: svg::svg(&drawing, &name, &self.title, &alt),
-            pdf: pdf::pdf(&drawing, &self.title, &alt),
             drawing,
             name,
             title: self.title.clone(),

@@ -10,7 +10,7 @@ use super::{REPORT_PRODUCER, SVG_CLASS};
 use crate::lists::text_if;
 
 /// Returns the complete SVG. `name` keeps its ids different from those of other plots.
-pub(super) fn svg(drawing: &Drawing, name: &str, title: &str, alt: &str) -> String {
+pub(crate) fn svg(drawing: &Drawing, name: &str, title: &str, alt: &str) -> String {
     let Drawing { width, height, .. } = drawing;
     // A report deletes old plots that have only `SVG_CLASS`, so a second class protects the user's
     // own plots.

@@ -50,7 +50,7 @@ fn check(plot: &Plot) {
 
     let texts = root.children().filter(|node| node.has_tag_name("text"));
     let texts = texts.map(|node| pdf::read::shown(node.text().unwrap_or_default()));
-    assert_eq!(pdf::read::texts(&plot.pdf), texts.collect::<Vec<_>>());
+    assert_eq!(pdf::read::texts(&plot.pdf()), texts.collect::<Vec<_>>());
 
     let view: Vec<f64> = numbers(root.attribute("viewBox").unwrap());
     let width = view[2];
@@ -472,7 +472,7 @@ fn pdf_labels_keep_parentheses_and_backslashes() {
     for (series, label) in input.panels[0].iter_mut().zip(labels) {
         label.clone_into(&mut series.label);
     }
-    let texts = pdf::read::texts(&percentiles::draw(&input).pdf);
+    let texts = pdf::read::texts(&percentiles::draw(&input).pdf());
     for label in ["a (b) \\ c", "open (", ") closed", ">= 3 × (µs)"] {
         assert!(texts.iter().any(|text| text == label), "{label}: {texts:?}");
     }

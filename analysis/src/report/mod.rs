@@ -10,14 +10,19 @@
 //! | `query/` | tables and plots of selected results, for the reports and the commands |
 //! | `sections/` | what a report says |
 //! | `output/` | Markdown, HTML, JSON, LaTeX, CSV and the terminal |
+//! | `outline/` | the list of experiments, which every output renders |
+//! | `own.rs`, `combined/` | the report of one experiment, and that of several |
 //! | `user_table/`, `microbench/`, `imported.rs` | the reports of a user's table and of criterion's directory |
 //! | `query_commands.rs` | `telegraft table` and `telegraft plot`, from input to output |
 //! | `paper/` | a LaTeX project with a part of the report |
 
+mod combined;
 pub(crate) mod document;
 mod imported;
 pub(crate) mod microbench;
+pub(crate) mod outline;
 pub(crate) mod output;
+mod own;
 mod paper;
 pub mod query;
 mod query_commands;
@@ -25,6 +30,7 @@ pub(crate) mod sections;
 mod user_table;
 pub(crate) mod wording;
 
+use std::iter::zip;
 use std::path::{Path, PathBuf};
 
 pub use imported::ForeignReport;
@@ -43,9 +49,11 @@ pub use crate::input::criterion::is_criterion;
 use crate::input::data::Data;
 pub use crate::input::locate::{default_out, is_user_table};
 use document::{Document, TableId};
-use output::{earlier, files, json, markdown, terminal, values};
+use outline::{Entry, EntryKind, Outline};
+use output::values::Macros;
+use output::{earlier, files, json, markdown, values};
+use own::OwnReport;
 use sections::compose::compose;
-use sections::summary::Layout;
 use wording::context::Context;
 
 /// A report.
@@ -87,13 +95,14 @@ pub fn write_all(paths: &[PathBuf], out: &Path) -> Result<Report, AnalysisError>
 /// A report that is not yet written to files. It can be shown even if it cannot be written.
 #[derive(Debug)]
 pub struct Draft {
-    document: Document,
+    outline: Outline,
+    /// One for each entry of the outline.
+    own_reports: Vec<OwnReport>,
+    /// The report on all, if there are several.
+    combined: Option<(Summary, Document)>,
     report: Report,
-    summary: Summary,
-    layout: Layout,
     /// The content of `values.tex`.
     values: String,
-    data: Data,
     with_png: bool,
 }
 
@@ -113,23 +122,42 @@ pub fn draft_with(paths: &[PathBuf], percentiles: &[Percentile]) -> Result<Draft
 
 /// Like [`draft_with`], for arguments that may name experiments.
 pub fn draft_of(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft, AnalysisError> {
-    let data = Data::read(&arguments.paths)?.with_percentiles(percentiles);
-    let data = data.with_names(&arguments.named);
-    let context = Context::new(&data);
-    let summary = Summary::new(&context);
-    let document = compose(&context, &summary);
-
-    let report = Report {
-        markdown: markdown::markdown(&document),
-        terminal: terminal::terminal(&context, &document),
+    let outline = Outline::read(arguments, percentiles)?;
+    let contexts: Vec<Context<'_>> = outline.entries.iter().map(Entry::context).collect();
+    let own_reports: Vec<OwnReport> = zip(&outline.entries, &contexts)
+        .map(|(entry, context)| OwnReport::new(entry, context))
+        .collect();
+    let (combined, values) = if let [only] = &own_reports[..] {
+        (None, values::values(&contexts[0], &only.summary))
+    } else {
+        let whole = Context::new(&outline.whole);
+        let summary = combined::summary(&whole, &own_reports);
+        let document = combined::document(&whole, &summary, &outline.entries, &own_reports);
+        let mut macros = Macros::of_first_experiments(&whole, &outline.directories_in(whole.data));
+        for (entry, (context, own)) in zip(&outline.entries, zip(&contexts, &own_reports)) {
+            if entry.kind != EntryKind::Questions {
+                macros.add(&entry.name.macro_prefix(), context, &own.summary);
+            }
+        }
+        (Some((summary, document)), macros.into_file())
     };
+    let report = match &combined {
+        None => Report {
+            markdown: markdown::markdown(&own_reports[0].document),
+            terminal: own_reports[0].details.clone(),
+        },
+        Some((summary, document)) => Report {
+            markdown: markdown::markdown(document),
+            terminal: combined::terminal::details(summary, document, &own_reports),
+        },
+    };
+    drop(contexts);
     Ok(Draft {
-        values: values::values(&context, &summary),
-        layout: Layout::new(&context, &summary, &document),
-        summary,
-        document,
+        outline,
+        own_reports,
+        combined,
         report,
-        data,
+        values,
         with_png: false,
     })
 }
@@ -142,7 +170,7 @@ impl Draft {
 
     /// Returns the highest rates of several searches, for a terminal.
     pub fn capacity(&self) -> Option<String> {
-        let table = self.document.table(TableId::Capacity)?;
+        let table = self.document().table(TableId::Capacity)?;
         Some(table.text_with_notes())
     }
 
@@ -153,13 +181,31 @@ impl Draft {
 
     /// Returns the summary of the results.
     pub fn summary(&self) -> &Summary {
-        &self.summary
+        match &self.combined {
+            Some((summary, _)) => summary,
+            None => &self.own_reports[0].summary,
+        }
+    }
+
+    fn document(&self) -> &Document {
+        match &self.combined {
+            Some((_, document)) => document,
+            None => &self.own_reports[0].document,
+        }
+    }
+
+    /// Says which names of experiments have no effect.
+    pub fn notes(&self) -> Vec<String> {
+        self.outline.whole.ignored_names()
     }
 
     /// Returns the summary as the commands print it: with a second table, and with ANSI escape
     /// sequences for bold and colour. `end` has the last lines.
     pub fn styled_summary(&self, end: &str) -> String {
-        self.summary.styled(&self.layout, end)
+        match &self.own_reports[..] {
+            [only] => only.summary.styled(&only.layout, end),
+            several => combined::terminal::styled(self.summary(), several, end),
+        }
     }
 
     /// Returns the whole report as one JSON document. `docs/json.md` describes it.
@@ -167,8 +213,19 @@ impl Draft {
     /// # Errors
     /// If a `runs.csv` is not empty but has no readable run.
     pub fn json(&self) -> Result<String, AnalysisError> {
-        self.data.check_readable()?;
-        Ok(json::report_json(&self.data, &self.document, &self.summary))
+        self.outline.whole.check_readable()?;
+        let entries = zip(&self.outline.entries, &self.own_reports);
+        let experiments = entries.map(|(entry, own)| json::Experiment {
+            name: &own.name,
+            findings: &own.findings,
+            context: entry.context(),
+        });
+        Ok(json::report_json(
+            &self.outline.whole,
+            &experiments.collect::<Vec<_>>(),
+            self.document(),
+            self.summary(),
+        ))
     }
 
     /// Writes the report's files into `out`, which is created if necessary. Removes tables and
@@ -179,9 +236,14 @@ impl Draft {
     /// a `runs.csv` is not empty but has no readable run, if a file that is not from a report is in
     /// the way, or if the existing report has runs that can no longer be read.
     pub fn write(&self, out: &Path) -> Result<(), AnalysisError> {
-        earlier::may_replace(&self.data, out)?;
+        let runs = self
+            .outline
+            .entries
+            .iter()
+            .flat_map(|entry| &entry.data.runs);
+        earlier::may_replace(&self.outline.whole, runs, out)?;
         files::write(
-            &self.document,
+            self.document(),
             &self.report.markdown,
             &self.values,
             self.with_png,

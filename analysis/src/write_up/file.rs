@@ -118,7 +118,7 @@ pub fn write_up_with(
         let directory = file.parent().unwrap_or(Path::new("")).join(from);
         if !other_results.contains_key(&directory) {
             let paths = std::slice::from_ref(&directory);
-            let results = Results::read(paths, percentiles, &report::default_out(&directory), file)
+            let results = Results::read(paths, percentiles, &report::default_out(paths), file)
                 .map_err(|error| Problem::Results {
                     path: directory.clone(),
                     reason: error.to_string(),

@@ -4,6 +4,7 @@ mod conditions;
 mod exam;
 mod experiments;
 mod findings;
+mod outline;
 mod preconditions;
 mod revising;
 mod saturation;

@@ -87,6 +87,18 @@ fn paper_text(paths: &[PathBuf], part: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
+/// Returns the finding of a directory that the user has made an experiment, without its markup.
+fn finding_of_experiment(path: &Path) -> String {
+    let out = tempfile::tempdir().unwrap();
+    let word = format!("named={}", path.display());
+    let arguments = report::Arguments::parse(&[word.into()]).unwrap();
+    report::write_paper_with(&arguments, &[], out.path()).unwrap();
+    let text = fs::read_to_string(out.path().join("generated/named/finding.tex")).unwrap();
+    let text = text.replace('~', " ").replace("\\allowbreak{}", "");
+    let text = text.replace("\\,\\%", " %").replace("$-$", "−");
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 fn markdown(paths: &[PathBuf]) -> String {
     report::draft(paths).unwrap().report().markdown.clone()
 }
@@ -415,7 +427,7 @@ fn several_experiments_each_have_a_finding_from_their_own_trials() {
             row.config_hash = format!("{replicas} replicas, 64 clients");
         })
     };
-    // Both have this configuration, and the report's table pools its trials.
+    // Both have this configuration.
     let paths = [
         results(
             dir.path(),
@@ -432,8 +444,8 @@ fn several_experiments_each_have_a_finding_from_their_own_trials() {
     ];
     let text = first_screen(&paths);
     for (path, start) in paths.iter().zip([
-        "*sizes*: Going from 1 replica to 3 replicas",
-        "*loads*: Going from 8 clients to 64 clients",
+        "Going from 1 replica to 3 replicas",
+        "Going from 8 clients to 64 clients",
     ]) {
         let ends = [0, 1].map(|nth| throughput(path, nth));
         assert_values(finding(&text, start), "throughput from", &ends);
@@ -509,9 +521,7 @@ fn an_outage_does_not_replace_the_finding_on_systems() {
     let dir = tempfile::tempdir().unwrap();
     let peers = dir.path().join("peers");
     crate::fixtures::systems(&peers, &crate::fixtures::SYSTEMS);
-    let loads = results(dir.path(), "loads", SUITE, vec![load(1, 100), load(8, 700)]);
-    let text = first_screen(&[loads, peers]);
-    let paragraph = finding(&text, "*peers*: ");
+    let paragraph = finding_of_experiment(&peers);
     // The fixture's etcd takes three times as long as its Telegraft.
     for part in ["the write outage is", "from telegraft to etcd", "(−67 %"] {
         assert!(paragraph.contains(part), "{part}: {paragraph}");
@@ -573,10 +583,7 @@ fn a_setting_that_only_one_system_has_is_named_with_that_system() {
 
 #[test]
 fn a_suite_compares_all_its_systems_in_the_main_configuration() {
-    let dir = tempfile::tempdir().unwrap();
-    let loads = results(dir.path(), "loads", SUITE, vec![load(1, 100), load(8, 700)]);
-    let text = first_screen(&[loads, crate::committed("peers")]);
-    let paragraph = finding(&text, "*peers*: ");
+    let paragraph = finding_of_experiment(&crate::committed("peers"));
     for part in [
         " ms (failover, etcd; 95 % CI ",
         "to etcd (send-only, 64 clients, ",

@@ -116,6 +116,7 @@ impl Document {
 fn shown_sections(sections: &[Section]) -> Vec<Section> {
     let shown = sections.iter().map(|section| Section {
         is_question: section.is_question,
+        is_experiment: section.is_experiment,
         blocks: shown_blocks(&section.blocks),
         sections: shown_sections(&section.sections),
         ..Section::new(&section.anchor, &section.title)

@@ -19,34 +19,38 @@ impl Document {
     /// Returns the document as its pages show it. Its tables must be brief already.
     pub(crate) fn arranged(&self) -> Document {
         let mut page = self.clone();
-        // The main table's caption repeats the facts, for the files in which the table stands
-        // alone.
-        let has_facts = page
-            .lead
-            .iter()
-            .any(|block| matches!(block, Block::Facts(_)));
-        for block in &mut page.lead {
-            if let Block::Table(table) = block
-                && table.id() == Some(TableId::Summary)
-                && has_facts
-            {
-                table.caption = Text::default();
-            }
-        }
-        let mut notes = take_notes(&mut page.lead);
-        notes.extend(page.lead.extract_if(.., |block| {
-            matches!(block, Block::Paragraph(_) | Block::FileOnlyTable(_))
-        }));
-        page.lead.extend(folded("Notes", notes));
+        page.lead = lead(take(&mut page.lead));
         page.sections.iter_mut().for_each(arrange);
         page
     }
+}
+
+/// Arranges the beginning of a page, or the section of an experiment.
+fn lead(mut blocks: Vec<Block>) -> Vec<Block> {
+    // The main table's caption repeats the facts, for the files in which the table stands alone.
+    let has_facts = blocks.iter().any(|block| matches!(block, Block::Facts(_)));
+    for block in &mut blocks {
+        if let Block::Table(table) = block
+            && table.id() == Some(TableId::Summary)
+            && has_facts
+        {
+            table.caption = Text::default();
+        }
+    }
+    let mut notes = take_notes(&mut blocks);
+    notes.extend(blocks.extract_if(.., |block| {
+        matches!(block, Block::Paragraph(_) | Block::FileOnlyTable(_))
+    }));
+    blocks.extend(folded("Notes", notes));
+    blocks
 }
 
 fn arrange(section: &mut Section) {
     let blocks = take(&mut section.blocks);
     section.blocks = if section.is_question {
         answer_first(blocks)
+    } else if section.is_experiment {
+        lead(blocks)
     } else {
         blocks.into_iter().flat_map(fold_in_place).collect()
     };

@@ -21,9 +21,10 @@ pub(crate) use table::{
     BEYOND_TIMEOUT, Cell, Column, ColumnKind, FEW_SAMPLES, MARK, Table, UNKNOWN, are_unknown,
 };
 pub(crate) use text::{Span, Text};
-pub(crate) use titles::{MICROBENCH_PREFIX, TableId};
+pub(crate) use titles::{EXPERIMENT_COLUMN, MICROBENCH_PREFIX, TableId, qualified};
 
 use crate::lists::grouped_by;
+use crate::plots::svg::svg;
 use crate::plots::{Drawing, Plot};
 use layout::MAX_UNFOLDED_ROWS;
 
@@ -46,6 +47,8 @@ pub(crate) struct Section {
     pub(crate) title: String,
     /// Whether pages show only its answers and first plots, and fold the rest.
     pub(crate) is_question: bool,
+    /// Whether pages arrange its blocks like those before the first section.
+    pub(crate) is_experiment: bool,
     pub(crate) blocks: Vec<Block>,
     pub(crate) sections: Vec<Section>,
 }
@@ -113,8 +116,6 @@ pub(crate) struct Figure {
     pub(crate) set_up: String,
     /// The picture.
     pub(crate) svg: String,
-    /// The picture for papers.
-    pub(crate) pdf: Vec<u8>,
     pub(crate) drawing: Drawing,
     /// The command that draws the same values, if there is one. Only pages print it.
     pub(crate) command: String,
@@ -150,7 +151,6 @@ impl Figure {
             title: plot.title,
             alt: plot.alt,
             svg: plot.svg,
-            pdf: plot.pdf,
             drawing: plot.drawing,
             command: String::new(),
             is_superseded: false,
@@ -168,16 +168,26 @@ impl Figure {
 
     /// Returns the plot for its own files, which are used without the caption.
     pub(crate) fn standalone(&self) -> Plot {
-        let plot = Plot {
+        self.plot()
+            .with_footnotes(set_up_sentence(&self.set_up).as_slice())
+    }
+
+    /// Returns the plot for a place that has the caption.
+    pub(crate) fn plot(&self) -> Plot {
+        Plot {
             name: self.name.clone(),
             title: self.title.clone(),
             alt: self.alt.clone(),
             caption: String::new(),
             svg: self.svg.clone(),
-            pdf: self.pdf.clone(),
             drawing: self.drawing.clone(),
-        };
-        plot.with_footnotes(set_up_sentence(&self.set_up).as_slice())
+        }
+    }
+
+    /// Renames its files, and the elements that must be unique on a page.
+    pub(crate) fn rename(&mut self, name: String) {
+        self.svg = svg(&self.drawing, &name, &self.title, &self.alt);
+        self.name = name;
     }
 
     /// Appends to the notes.
@@ -198,6 +208,7 @@ impl Section {
             anchor: anchor.to_owned(),
             title: title.into(),
             is_question: false,
+            is_experiment: false,
             blocks: Vec::new(),
             sections: Vec::new(),
         }
@@ -284,6 +295,23 @@ impl Section {
         if !section.is_empty() {
             self.sections.push(section);
         }
+    }
+
+    /// Edits its blocks, also those in folds and in its sections.
+    pub(crate) fn edit_blocks(&mut self, edit: &dyn Fn(&mut Block)) {
+        edit_blocks(&mut self.blocks, &mut self.sections, edit);
+    }
+}
+
+fn edit_blocks(blocks: &mut [Block], sections: &mut [Section], edit: &dyn Fn(&mut Block)) {
+    for block in blocks {
+        match block {
+            Block::Folded { blocks, .. } => edit_blocks(blocks, &mut [], edit),
+            block => edit(block),
+        }
+    }
+    for section in sections {
+        section.edit_blocks(edit);
     }
 }
 

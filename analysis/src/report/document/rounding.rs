@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::text::replace_names;
-use super::{Block, ColumnKind, Document, Section, Table};
+use super::{Block, ColumnKind, Document, Table, edit_blocks};
 
 /// The rounded text of each exact number.
 pub(crate) type Rounded = BTreeMap<String, String>;
@@ -17,20 +17,11 @@ impl Document {
     }
 
     pub(crate) fn edit_tables(&mut self, edit: &dyn Fn(&mut Table)) {
-        edit_tables(&mut self.lead, &mut self.sections, edit);
-    }
-}
-
-fn edit_tables(blocks: &mut [Block], sections: &mut [Section], edit: &dyn Fn(&mut Table)) {
-    for block in blocks {
-        match block {
-            Block::Table(table) | Block::FileOnlyTable(table) => edit(table),
-            Block::Folded { blocks, .. } => edit_tables(blocks, &mut [], edit),
-            _ => {}
-        }
-    }
-    for section in sections {
-        edit_tables(&mut section.blocks, &mut section.sections, edit);
+        edit_blocks(&mut self.lead, &mut self.sections, &|block| {
+            if let Block::Table(table) | Block::FileOnlyTable(table) = block {
+                edit(table);
+            }
+        });
     }
 }
 

@@ -85,6 +85,24 @@ impl From<TableId> for String {
 /// The prefix of the table name for a criterion benchmark group.
 pub(crate) const MICROBENCH_PREFIX: &str = "part-";
 
+/// The key of the column that names the experiment of each row, in a report of several.
+pub(crate) const EXPERIMENT_COLUMN: &str = "experiment";
+
+/// No table and no experiment has this in its name.
+const BEFORE_EXPERIMENT: &str = "--";
+
+/// Returns the name of one experiment's table or plot, if other experiments have one of that `name`.
+pub(crate) fn qualified(name: &str, experiment: &str) -> String {
+    format!("{name}{BEFORE_EXPERIMENT}{experiment}")
+}
+
+impl TableId {
+    /// The name may be [`qualified`].
+    pub(crate) fn of_name(name: &str) -> Option<TableId> {
+        name.split(BEFORE_EXPERIMENT).next()?.parse().ok()
+    }
+}
+
 impl Table {
     /// Returns the table's title. Tables that are in no report have none.
     pub(crate) fn title(&self) -> &str {
@@ -94,6 +112,6 @@ impl Table {
 
     /// Returns `None` if the table's name comes from the input.
     pub(crate) fn id(&self) -> Option<TableId> {
-        self.name.parse().ok()
+        TableId::of_name(&self.name)
     }
 }

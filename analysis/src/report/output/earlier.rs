@@ -1,6 +1,5 @@
 //! Keeps a new report from replacing one that has more runs.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use telegraft_formats::results::{Problem, Row as _, RunRow};
@@ -8,29 +7,36 @@ use telegraft_formats::results::{Problem, Row as _, RunRow};
 use super::own_files;
 use crate::AnalysisError;
 use crate::input::data::Data;
-use crate::input::run::INCOMPLETE;
+use crate::input::run::{INCOMPLETE, Run};
 use crate::report::document::MARK;
 
 /// The maximum number of runs that an error names.
 const MAX_NAMED: usize = 5;
 
-/// Checks that the report of `data` may replace the one in `out`, if there is one. Runs may
+/// Checks that a report with these `runs` of `data` may replace the one in `out`, if there is one. Runs may
 /// be missing because the user selected others; they are lost if a `runs.csv` cannot be read
 /// completely.
 ///
 /// # Errors
 /// If a `runs.csv` has no readable run, or the report in `out` has a complete run that would be
 /// lost.
-pub(crate) fn may_replace(data: &Data, out: &Path) -> Result<(), AnalysisError> {
+pub(crate) fn may_replace<'r>(
+    data: &Data,
+    runs: impl Iterator<Item = &'r Run>,
+    out: &Path,
+) -> Result<(), AnalysisError> {
     data.check_readable()?;
     let is_in_runs_csv = |problem: &&Problem| problem.file.ends_with(RunRow::FILE);
     let Some(problem) = data.problems.iter().find(is_in_runs_csv) else {
         return Ok(());
     };
-    let complete = data.runs.iter().filter(|run| run.is_complete());
-    let complete: BTreeSet<&String> = complete.map(|run| &run.name).collect();
     let mut lost = reported_runs(out);
-    lost.retain(|run| !complete.contains(run));
+    // Two experiments may each have a run of one name.
+    for run in runs.filter(|run| run.is_complete()) {
+        if let Some(at) = lost.iter().position(|name| *name == run.name) {
+            lost.remove(at);
+        }
+    }
     if lost.is_empty() {
         return Ok(());
     }

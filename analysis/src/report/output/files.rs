@@ -113,8 +113,8 @@ fn files<'a>(document: &'a Document, markdown: &'a str) -> Vec<(String, Cow<'a, 
     for figure in document.figures() {
         let name = |extension| format!("{PLOTS}/{}.{extension}", figure.name);
         let plot = figure.standalone();
+        files.push((name("pdf"), Cow::Owned(plot.pdf())));
         files.push((name("svg"), Cow::Owned(plot.svg.into_bytes())));
-        files.push((name("pdf"), Cow::Owned(plot.pdf)));
     }
     for table in document.tables() {
         debug_assert!(!table.title().is_empty(), "{} has no title", table.name);
@@ -165,7 +165,7 @@ fn has_table_name(path: &Path) -> bool {
     // Only a report on criterion's groups has such tables, and it has an overview too.
     let is_microbenchmark =
         stem.starts_with(MICROBENCH_PREFIX) && path.with_file_name("parts.tex").exists();
-    let has_name = is_microbenchmark || stem == VALUES || stem.parse::<TableId>().is_ok();
+    let has_name = is_microbenchmark || stem == VALUES || TableId::of_name(&stem).is_some();
     has_name && TABLE_EXTENSIONS.iter().any(has_extension)
 }
 
@@ -202,7 +202,6 @@ mod tests {
             set_up: String::new(),
             svg: plot.svg,
             notes: Text::default(),
-            pdf: plot.pdf,
             drawing: plot.drawing,
             command: String::new(),
             is_superseded: false,

@@ -24,8 +24,10 @@ struct ReportJson<'a> {
     schema_version: u32,
     title: &'a str,
     directories: Vec<DirectoryJson<'a>>,
-    runs: Vec<RunJson<'a>>,
-    configurations: Vec<ConfigurationJson<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    experiments: Vec<ExperimentJson<'a>>,
+    runs: Vec<InExperiment<'a, RunJson<'a>>>,
+    configurations: Vec<InExperiment<'a, ConfigurationJson<'a>>>,
     summary: &'a Summary,
     peaks: Vec<Value>,
     effects: Vec<Value>,
@@ -40,6 +42,22 @@ struct DirectoryJson<'a> {
     name: &'a str,
     runs: usize,
     environment: Option<Value>,
+}
+
+#[derive(Debug, Serialize)]
+struct ExperimentJson<'a> {
+    name: &'a str,
+    directories: Vec<&'a str>,
+    findings: &'a [String],
+}
+
+/// An object with the name of its experiment, if the report has several.
+#[derive(Debug, Serialize)]
+struct InExperiment<'a, T> {
+    #[serde(flatten)]
+    object: T,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    experiment: Option<&'a str>,
 }
 
 #[derive(Debug, Serialize)]
@@ -91,14 +109,20 @@ impl<T: Serialize> Serialize for OrderedMap<T> {
     }
 }
 
+/// One of the experiments of a report.
+pub(crate) struct Experiment<'a> {
+    pub(crate) name: &'a str,
+    pub(crate) findings: &'a [String],
+    pub(crate) context: Context<'a>,
+}
+
 /// Returns the whole report of `data` as JSON.
-pub(crate) fn report_json(data: &Data, document: &Document, summary: &Summary) -> String {
-    let context = Context::new(data);
-    let groups = &context.groups;
-    let effects = context
-        .varied
-        .iter()
-        .flat_map(|varied| context.effects(varied.setting));
+pub(crate) fn report_json(
+    data: &Data,
+    experiments: &[Experiment<'_>],
+    document: &Document,
+    summary: &Summary,
+) -> String {
     let sources = data.sources.iter().map(|source| DirectoryJson {
         name: &source.name,
         runs: source.runs,
@@ -122,18 +146,16 @@ pub(crate) fn report_json(data: &Data, document: &Document, summary: &Summary) -
         }
         Some((section.anchor.clone(), sentences))
     });
-    let report = ReportJson {
+    let mut report = ReportJson {
         schema_version: SCHEMA_VERSION,
         title: &document.title,
         directories: sources.collect(),
-        runs: data.runs.iter().map(|run| run_json(data, run)).collect(),
-        configurations: groups.iter().map(configuration).collect(),
+        experiments: Vec::new(),
+        runs: Vec::new(),
+        configurations: Vec::new(),
         summary,
-        peaks: peaks(groups)
-            .iter()
-            .map(|peak| peak_json(peak, groups))
-            .collect(),
-        effects: effects.map(|effect| effect_json(&effect, groups)).collect(),
+        peaks: Vec::new(),
+        effects: Vec::new(),
         findings: OrderedMap(findings.collect()),
         tables: OrderedMap(
             tables
@@ -144,22 +166,57 @@ pub(crate) fn report_json(data: &Data, document: &Document, summary: &Summary) -
         figures: figures.collect(),
         problems: data.problems.iter().map(ToString::to_string).collect(),
     };
+    for experiment in experiments {
+        report.add(experiment, experiments.len() > 1);
+    }
     let text = serde_json::to_string_pretty(&report);
     text.expect("its keys are strings, and nothing in it fails") + "\n"
 }
 
-fn peak_json(peak: &Peak<'_>, groups: &[Group<'_>]) -> Value {
+impl<'a> ReportJson<'a> {
+    fn add(&mut self, one: &'a Experiment<'a>, is_named: bool) {
+        let Experiment { name, context, .. } = one;
+        let Context { data, groups, .. } = context;
+        let experiment = is_named.then_some(*name);
+        self.experiments
+            .extend(experiment.map(|name| ExperimentJson {
+                name,
+                directories: data.sources.iter().map(|source| &*source.name).collect(),
+                findings: one.findings,
+            }));
+        let runs = data.runs.iter().map(|run| run_json(data, run));
+        self.runs
+            .extend(runs.map(|object| InExperiment { object, experiment }));
+        let earlier = self.configurations.len();
+        let index = |wanted: &Group<'_>| {
+            let position = groups.iter().position(|group| group == wanted);
+            position.map(|at| earlier + at)
+        };
+        let configurations = groups.iter().map(configuration);
+        self.configurations
+            .extend(configurations.map(|object| InExperiment { object, experiment }));
+        self.peaks
+            .extend(peaks(groups).iter().map(|peak| peak_json(peak, index)));
+        for varied in &context.varied {
+            let effects = context.effects(varied.setting);
+            self.effects
+                .extend(effects.iter().map(|effect| effect_json(effect, index)));
+        }
+    }
+}
+
+fn peak_json(peak: &Peak<'_>, index: impl Fn(&Group<'_>) -> Option<usize>) -> Value {
     json!({
-        "configuration": groups.iter().position(|group| group == peak.group),
+        "configuration": index(peak.group),
         "ops_per_s": peak.throughput.value,
     })
 }
 
-fn effect_json(effect: &Effect<'_>, groups: &[Group<'_>]) -> Value {
+fn effect_json(effect: &Effect<'_>, index: impl Fn(&Group<'_>) -> Option<usize>) -> Value {
     let step = |step: &Step<'_>| {
         json!({
-            "from": groups.iter().position(|group| group == step.from),
-            "to": groups.iter().position(|group| group == step.to),
+            "from": index(step.from),
+            "to": index(step.to),
             "ratio": step.difference.ratio,
             "change": <&str>::from(step.difference.change()),
         })
@@ -280,8 +337,13 @@ mod tests {
             lead: Vec::new(),
             sections: vec![section],
         };
-        let json: Value = serde_json::from_str(&report_json(&data, &document, draft.summary()))
-            .expect("it is JSON");
+        let only = Experiment {
+            name: "troubled",
+            findings: &[],
+            context: Context::new(&data),
+        };
+        let text = report_json(&data, &[only], &document, draft.summary());
+        let json: Value = serde_json::from_str(&text).expect("it is JSON");
         assert_eq!(json["schema_version"], 1);
         assert_eq!(json["tables"]["t"]["rows"][0]["n_ms"], 1.5);
         let findings = json!(["It is fast.", "⚠ Once."]);

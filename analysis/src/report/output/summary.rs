@@ -41,9 +41,20 @@ impl Summary {
             .iter()
             .map(|answer| (answer.question.label(), answer.text.clone()))
             .collect();
+        let experiments = self
+            .rows
+            .chunk_by(|one, next| one.experiment == next.experiment);
+        let tables = experiments.map(|rows| {
+            let own = Summary {
+                rows: rows.to_vec(),
+                ..self.clone()
+            };
+            let name = rows[0].experiment.as_deref().map(heading);
+            name.unwrap_or_default() + &styled_table(&table(rows)) + &own.row_notes()
+        });
         let text = paragraphs(&[
             self.styled_verdict() + &warnings(&self.warnings),
-            styled_table(&table(&self.rows)) + &self.row_notes(),
+            tables.collect::<Vec<_>>().join("\n"),
             labelled(&answers, LABEL),
             self.notes.iter().map(|text| note(text)).collect(),
             end.to_owned(),
@@ -57,10 +68,7 @@ impl Summary {
             .warnings
             .split_at(self.warnings.len() - layout.warnings_below);
         let main = table(&self.rows);
-        let (results, mut explained) = match &layout.results {
-            Some(results) => (with_notes(results), results.doubts()),
-            None => (styled_table(&main) + &self.row_notes(), self.doubts()),
-        };
+        let (results, mut explained) = self.main_table(layout);
         let extra_tables: Vec<String> = layout
             .secondary_tables
             .iter()
@@ -88,6 +96,17 @@ impl Summary {
             labelled(&facts, NOTE),
             end.to_owned(),
         ])
+    }
+
+    /// Returns the main table with its notes, and the doubts that they explain.
+    pub(in crate::report) fn main_table(&self, layout: &Layout) -> (String, Vec<Doubt>) {
+        match &layout.results {
+            Some(results) => (with_notes(results), results.doubts()),
+            None => (
+                styled_table(&table(&self.rows)) + &self.row_notes(),
+                self.doubts(),
+            ),
+        }
     }
 
     /// Returns the doubts on the values of the main table.
@@ -130,7 +149,7 @@ impl Summary {
         by_mark
     }
 
-    fn styled_verdict(&self) -> String {
+    pub(in crate::report) fn styled_verdict(&self) -> String {
         let style = match self.consistent {
             Some(false) => BAD,
             _ if self.verdict.starts_with(MARK) => WARNING.bold(),
@@ -142,7 +161,7 @@ impl Summary {
 }
 
 /// Puts an empty line between the parts that have a text.
-fn paragraphs(parts: &[String]) -> String {
+pub(in crate::report) fn paragraphs(parts: &[String]) -> String {
     let parts: Vec<&str> = parts
         .iter()
         .map(|part| part.trim_end())
@@ -151,7 +170,11 @@ fn paragraphs(parts: &[String]) -> String {
     parts.join("\n\n") + "\n"
 }
 
-fn warnings(texts: &[String]) -> String {
+pub(in crate::report) fn heading(text: &str) -> String {
+    painted(LABEL, &wrap(text, "  "))
+}
+
+pub(in crate::report) fn warnings(texts: &[String]) -> String {
     texts
         .iter()
         .map(|text| painted(WARNING, &wrap(text, "  ")))

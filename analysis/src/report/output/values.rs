@@ -432,6 +432,7 @@ mod tests {
             trials: 5,
             audit: Audit::Ok,
             settings: Vec::new(),
+            experiment: None,
             directory: None,
             is_main: true,
             interrupted: None,

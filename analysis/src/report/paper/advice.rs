@@ -1,16 +1,17 @@
 //! What the command tells the author: where each directory is in the paper, and what to do next.
 
+use std::collections::HashSet;
 use std::path::Path;
 
 use super::Results;
 use super::author::{AuthorFiles, Manuscript, Role};
-use super::experiments::names::{Name, directory_name, macro_prefix};
 use super::experiments::subsection::Experiment;
-use super::experiments::{Outline, PartReport};
 use super::latex::GENERATED;
 use crate::input::arguments::Arguments;
 use crate::input::data::Data;
 use crate::lists::{distinct, listed, present, text_if};
+use crate::report::outline::names::{Name, directory_name, macro_prefix};
+use crate::report::outline::{Outline, PartReport};
 use crate::report::query::command::shell_word;
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::summary::{self, Summary};
@@ -59,29 +60,19 @@ pub(super) fn contents(
     lines
 }
 
-/// Names the directories that keep their sections, although the user put them into an experiment.
-pub(super) fn ignored_names(
-    data: &Data,
-    arguments: &Arguments,
-    criterion: Option<&Path>,
-) -> Vec<String> {
-    let mut notes = Vec::new();
-    for (given, read) in arguments.named.iter().zip(&data.named) {
-        let mut directories = data.directories_of(read);
-        directories.retain(|at| data.has_own_sections(*at));
-        let paths = directories
-            .iter()
-            .map(|at| data.sources[*at].path.as_path());
-        let criterion = criterion.filter(|path| given.paths.iter().any(|other| other == path));
-        notes.extend(paths.chain(criterion).map(|path| {
-            format!(
-                "{} is not in the experiment {}: the exam, stress runs and criterion keep their own sections.",
-                path.display(),
-                given.name
-            )
-        }));
-    }
-    notes
+/// Says so if the user put criterion's directory into an experiment.
+pub(super) fn on_named_criterion(arguments: &Arguments, criterion: Option<&Path>) -> Vec<String> {
+    let notes = arguments.named.iter().filter_map(|named| {
+        let path = criterion.filter(|path| named.paths.iter().any(|other| other == path))?;
+        Some(named.ignored(path))
+    });
+    notes.collect()
+}
+
+/// Says which results are not used. A repetition that the user has named is shown.
+pub(super) fn unused(outline: &Outline) -> Vec<String> {
+    let entries = outline.entries.iter();
+    distinct(entries.flat_map(|entry| entry.data.unused.clone()))
 }
 
 /// Gives the verdict on all systems, if it is worse than that on the main system.
@@ -105,8 +96,17 @@ pub(super) fn on_labels(ambiguous: &[String]) -> Vec<String> {
 /// Names each directory whose results the paper does not show, with the reason and the remedy.
 pub(super) fn left_out(data: &Data, outline: &Outline, questions: &PartReport<'_>) -> Vec<String> {
     let mut notes = Vec::new();
+    let parts = outline.parts();
+    let shown = parts.iter().map(|part| part.shown());
+    let shown: HashSet<usize> = shown
+        .flat_map(|data| {
+            data.runs
+                .iter()
+                .map(|run| data.sources[run.source].position)
+        })
+        .collect();
     for (at, source) in data.sources.iter().enumerate() {
-        if data.runs_in(at).next().is_none() || outline.shows(&source.path) {
+        if shown.contains(&source.position) || data.runs_in(at).next().is_none() {
             continue;
         }
         let path = source.search_directory().unwrap_or(&source.path);
@@ -117,7 +117,7 @@ pub(super) fn left_out(data: &Data, outline: &Outline, questions: &PartReport<'_
             )
         } else {
             format!(
-                "repeats configurations of {subject} that an earlier directory has, so the paper leaves it out"
+                "repeats configurations of {subject} that another directory has, so the paper leaves it out"
             )
         };
         let argument = shell_word(&format!(
@@ -164,7 +164,7 @@ pub(super) fn on_author_files(author: &AuthorFiles, names: &[Name]) -> Vec<Strin
     let generated = names
         .iter()
         .filter(|name| !author.has(Role::Subsection, &name.id));
-    let wanted = generated.flat_map(|name| &name.discussions);
+    let wanted = generated.flat_map(Name::discussions);
     let missing = listed(wanted.filter(|file| !written.contains(file)), "and");
     if !missing.is_empty() {
         notes.push(format!(
@@ -177,7 +177,7 @@ pub(super) fn on_author_files(author: &AuthorFiles, names: &[Name]) -> Vec<Strin
         if names.iter().any(|name| name.id == *id) {
             continue;
         }
-        if let Some(heir) = names.iter().find(|name| name.discussions.contains(&file)) {
+        if let Some(heir) = names.iter().find(|name| name.discussions().contains(&file)) {
             if author.uses_own_name(*role, id) {
                 notes.push(format!(
                     "{file} is now in the experiment {}, so its labels and macros have changed: {}.",
@@ -218,7 +218,7 @@ pub(super) fn on_copies(
     let mut notes = Vec::new();
     for name in names {
         let copy = Role::Subsection.file(&name.id);
-        for file in &name.discussions {
+        for file in &name.discussions() {
             if author.directory.join(file).exists() && !manuscript.has_input(file) {
                 notes.push(format!(
                     "Your {copy} does not input {file}. To show that discussion there, add \\input{{{file}}}."

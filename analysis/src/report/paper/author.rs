@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::experiments::names::{Name, macro_prefix};
 use super::generated::is_foreign;
 use super::latex::GENERATED;
+use crate::report::outline::names::{Name, Written, macro_prefix};
 
 /// What an author's file on an experiment is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -25,6 +25,19 @@ impl Role {
 
     pub(super) fn file(self, experiment: &str) -> String {
         format!("{}{experiment}.tex", self.prefix())
+    }
+}
+
+impl Name {
+    /// Returns the name of the generated subsection, without its extension.
+    pub(super) fn subsection(&self) -> String {
+        format!("{}{}", Role::Subsection.prefix(), self.id)
+    }
+
+    /// Returns the files that its subsection inputs as discussions.
+    pub(super) fn discussions(&self) -> Vec<String> {
+        let names = self.discussed.iter();
+        names.map(|name| Role::Discussion.file(name)).collect()
     }
 }
 
@@ -71,8 +84,15 @@ impl AuthorFiles {
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
-    pub(super) fn has_any(&self, experiment: &str) -> bool {
-        self.files.iter().any(|(_, name)| name == experiment)
+    pub(super) fn written(&self) -> Written {
+        let names = |wanted| {
+            let files = self.files.iter().filter(|(role, _)| *role == wanted);
+            files.map(|(_, name)| name.clone()).collect()
+        };
+        Written {
+            subsections: names(Role::Subsection),
+            discussions: names(Role::Discussion),
+        }
     }
 }
 
@@ -98,7 +118,7 @@ impl<'a> Manuscript<'a> {
             if author.has(Role::Subsection, &name.id) {
                 manuscript.add_file(&name.subsection());
             } else {
-                manuscript.discussions.extend_from_slice(&name.discussions);
+                manuscript.discussions.extend(name.discussions());
             }
         }
         if directory.join("main.tex").exists() {

@@ -134,7 +134,7 @@ impl Rule {
 }
 
 /// Whether the results allow a conclusion on one of the paper's hypotheses.
-pub(super) fn has_any(context: &Context<'_>) -> bool {
+pub(in crate::report) fn has_any(context: &Context<'_>) -> bool {
     let mut rules = [&ACTOR_DESIGN].into_iter().chain(&RULES);
     rules.any(|rule| (rule.draw)(context).is_some())
 }

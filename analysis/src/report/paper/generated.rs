@@ -27,7 +27,7 @@ impl GeneratedFile {
     pub(super) fn plot(stem: &str, figure: &Figure) -> GeneratedFile {
         GeneratedFile {
             name: format!("{stem}.pdf"),
-            content: figure.pdf.clone(),
+            content: figure.plot().pdf(),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Writes a LaTeX project: `main.tex`, which belongs to the author, and the results below
 //! `generated/`.
 //!
-//! `experiments/` divides the result directories. Those of the built-in suites answer the paper's
+//! `../outline/` divides the result directories. Those of the built-in suites answer the paper's
 //! questions (`questions.rs`), and each other experiment gets a subsection of its own.
 
 mod abstract_text;
@@ -33,8 +33,8 @@ use std::path::{Path, PathBuf};
 use telegraft_formats::results::Percentile;
 
 use crate::input::arguments::Arguments;
-use crate::input::data::Data;
 use crate::lists::{capitalized, present, text_if};
+use crate::report::outline::{Outline, Part, PartReport, main_system_context, names};
 use crate::report::output::table::latex::escape::escape;
 use crate::report::output::values;
 use crate::report::sections::finding::Form;
@@ -44,9 +44,8 @@ use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::{AnalysisError, io_failure};
 use author::{AuthorFiles, Manuscript};
-use experiments::names;
+pub(super) use conclusions::has_any as has_conclusion;
 use experiments::subsection::{self, Experiment};
-use experiments::{Input, Outline, Part, PartReport, main_system_context};
 use floats::Labels;
 use generated::GeneratedFile;
 use latex::GENERATED;
@@ -86,22 +85,23 @@ pub fn write_paper_with(
     out: &Path,
 ) -> Result<Paper, AnalysisError> {
     let (criterion, paths) = microbench::split_off(&arguments.paths)?;
-    let data = Data::read(&paths)?.with_percentiles(percentiles);
-    let data = data.with_names(&names::unify(&arguments.named));
+    let results_only = Arguments {
+        paths,
+        ..arguments.clone()
+    };
+    let outline = Outline::read(&results_only, percentiles)?;
+    let data = &*outline.whole;
     data.check_readable()?;
-    let outline = Outline::new(Input {
-        data: &data,
-        percentiles,
-    })?;
     let questions = outline.questions.report();
     let reports: Vec<_> = outline
         .experiments
         .iter()
         .map(Part::experiment_report)
         .collect();
-    let union = outline.union.as_ref().map(Part::report);
+    let union = experiments::union(&outline);
+    let union = union.as_ref().map(Part::report);
     let presented = union.as_ref().or(reports.first()).unwrap_or(&questions);
-    let all_systems = Context::new(&data);
+    let all_systems = Context::new(data);
     let main_system = data.of_system(&data.subject);
     let results = Results {
         whole: &main_system_context(&all_systems, &main_system),
@@ -112,7 +112,7 @@ pub fn write_paper_with(
         versions: Versions::find(&all_systems),
     };
     let author = AuthorFiles::find(out);
-    let names = names::names(&data, &outline.experiments, &author);
+    let names = names::names(data, &outline.experiments, &author.written());
     let experiments: Vec<_> = zip(&outline.experiments, zip(&names, &reports))
         .map(|(part, (name, report))| Experiment::new(part, name, report, &data.subject))
         .collect();
@@ -140,9 +140,10 @@ pub fn write_paper_with(
     let notes = [
         data.failures(),
         data.read_warnings(),
-        data.unused.clone(),
-        advice::ignored_names(&data, arguments, criterion),
-        advice::left_out(&data, &outline, &questions),
+        advice::unused(&outline),
+        data.ignored_names(),
+        advice::on_named_criterion(arguments, criterion),
+        advice::left_out(data, &outline, &questions),
         advice::on_other_systems(&results),
         advice::on_labels(&ambiguous),
         advice::on_author_files(&author, &names),
@@ -159,7 +160,7 @@ pub fn write_paper_with(
     Ok(Paper {
         is_new,
         origin: method::origin(presented.context.data, !experiments.is_empty()),
-        contents: advice::contents(&data, &questions, &experiments, &author),
+        contents: advice::contents(data, &questions, &experiments, &author),
         left_out: notes.concat(),
         unanswered: sections.iter().map(|section| section.name).collect(),
     })

@@ -8,7 +8,7 @@ use super::finding::{self, MAX_FINDINGS};
 use super::results::{elections, places, sweep};
 use super::summary::{self, Summary};
 use super::topics::{self, Headline};
-use super::{experiments, warnings};
+use super::warnings;
 use crate::groups::group::Group;
 use crate::input::stress::StressOutcome;
 use crate::input::system::is_default;
@@ -86,10 +86,7 @@ pub(super) fn blocks(
     lead.warnings(warnings::marked_sentences(context));
     let capacities = summary.answers_to(Question::Limit).map(Text::plain);
     lead.blocks.extend(capacities.map(Block::Answer));
-    let by_experiment = experiments::findings(context);
-    let has_several_experiments = !by_experiment.is_empty();
-    lead.list(by_experiment);
-    let links = links(context, sections, has_several_experiments);
+    let links = links(context, sections);
     if !links.is_empty() {
         lead.blocks.push(Block::Links(links));
     }
@@ -121,18 +118,14 @@ fn is_stress_table(block: &Block) -> bool {
 }
 
 /// Returns the findings and the other answers. A sweep has no main configuration, so it has only its
-/// findings. Several experiments have theirs in a list instead.
-fn links(context: &Context<'_>, sections: &[Section], has_several_experiments: bool) -> Vec<Link> {
+/// findings.
+fn links(context: &Context<'_>, sections: &[Section]) -> Vec<Link> {
     let mut findings = finding::beyond_answers(context);
     findings.truncate(MAX_FINDINGS);
-    let mut answers: Vec<(&str, Text)> = Vec::new();
-    if !has_several_experiments {
-        answers.extend(
-            findings
-                .iter()
-                .map(|finding| (finding.anchor, Text::plain(finding.text()))),
-        );
-    }
+    let texts = findings
+        .iter()
+        .map(|finding| (finding.anchor, Text::plain(finding.text())));
+    let mut answers: Vec<(&str, Text)> = texts.collect();
     if !context.is_sweep() {
         for Headline {
             anchor,

@@ -6,7 +6,6 @@
 //! | `lead.rs` | what a page shows before its first section |
 //! | `topics.rs`, `answers.rs` | the questions, each with its answers and its section |
 //! | `finding/` | the result of an experiment whose question is unknown |
-//! | `experiments.rs` | the finding of each experiment, if the results have several |
 //! | `summary/`, `results/`, `original.rs` | the results |
 //! | `design.rs`, `generators.rs`, `reproduce.rs` | the method, and how to repeat it |
 //! | `threats.rs`, `not_counted.rs`, `runs.rs` | the threats to validity, and the single runs |
@@ -21,7 +20,6 @@ pub(crate) mod answers;
 pub(crate) mod compose;
 mod design;
 pub(crate) mod disturbed;
-mod experiments;
 mod figures;
 pub(crate) mod finding;
 mod generators;
@@ -33,7 +31,7 @@ pub(crate) mod over_time;
 pub(crate) mod own_program;
 pub(crate) mod precision;
 pub(crate) mod preconditions;
-mod reproduce;
+pub(crate) mod reproduce;
 pub(crate) mod results;
 mod retries;
 mod runs;

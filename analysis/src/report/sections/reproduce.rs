@@ -11,7 +11,7 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 
 /// Returns the commands, and each distinct suite with the directories that use it.
-pub(super) fn section(context: &Context<'_>) -> Section {
+pub(crate) fn section(context: &Context<'_>) -> Section {
     let mut section = Section::new("reproduce", "How to reproduce");
     let data = context.data;
     if data.runs.is_empty() && data.stress.is_empty() && !data.situations.is_empty() {

@@ -39,7 +39,6 @@ fn document() -> Document {
         caption: Text::parse("Up."),
         svg: String::new(),
         notes: Text::default(),
-        pdf: Vec::new(),
         drawing: Default::default(),
         command: String::new(),
         is_superseded: false,

@@ -15,7 +15,9 @@
 use telegraft_formats::workload::spreadsheet::needs_apostrophe;
 
 use crate::number::Number;
-use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, ColumnKind, Table, UNKNOWN, key_with};
+use crate::report::document::{
+    BEYOND_TIMEOUT, Cell, Column, ColumnKind, EXPERIMENT_COLUMN, Table, UNKNOWN, key_with,
+};
 
 /// The number of significant digits.
 const DIGITS: usize = 9;
@@ -31,11 +33,20 @@ impl Table {
     /// Returns the table without caption and notes.
     pub(crate) fn csv(&self) -> String {
         let mut writer = csv::Writer::from_writer(Vec::new());
-        let mut write_record = |record: Vec<String>| {
+        let extra = self.extra_columns();
+        let ends_with_experiment = self
+            .columns
+            .last()
+            .is_some_and(|last| last.key == EXPERIMENT_COLUMN);
+        let mut write_record = |mut record: Vec<String>| {
+            // The experiment stays the last column.
+            if ends_with_experiment {
+                let at = record.len() - extra.len() - 1;
+                record[at..].rotate_left(1);
+            }
             let written = writer.write_record(record);
             written.expect("rows have a cell for each column, and memory takes all of them");
         };
-        let extra = self.extra_columns();
         let mut header_row: Vec<String> = self.columns.iter().flat_map(headers).collect();
         header_row.extend(extra.iter().map(|column| column.key.clone()));
         write_record(header_row);

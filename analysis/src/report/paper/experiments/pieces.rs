@@ -2,10 +2,10 @@
 //! other experiment.
 
 use super::PartReport;
-use super::names::slug;
 use crate::groups::metric::Metric;
 use crate::lists::present;
 use crate::report::document::{Block, Figure, Table, TableId};
+use crate::report::outline::names::slug;
 use crate::report::paper::floats::{Floats, Kind, NamedFigure, numbered_figures};
 use crate::report::paper::questions;
 use crate::report::sections::results::{faults, sweep};

@@ -4,12 +4,12 @@
 //! depends on another experiment.
 
 use super::description::{self, Design};
-use super::names::Name;
 use super::pieces::{Float, Piece, Pieces, is_timeline};
 use super::{Part, PartReport};
 use crate::input::system::Subject;
 use crate::lists::{capitalized, distinct, listed, text_if, uncapitalized};
 use crate::report::document::Text;
+use crate::report::outline::names::Name;
 use crate::report::output::table::latex::escape::escape;
 use crate::report::paper::author::Role;
 use crate::report::paper::floats::{Kind, caveats_paragraph, figure_float};
@@ -234,7 +234,7 @@ impl<'r> Experiment<'r> {
     }
 
     fn subsection(&self, pieces: &str) -> String {
-        let discussions = self.name.discussions.iter();
+        let discussions = self.name.discussions().into_iter();
         let discussions: String = discussions
             .map(|file| format!("\\ExperimentDiscussion{{{file}}}\n"))
             .collect();

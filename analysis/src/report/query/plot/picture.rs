@@ -182,7 +182,7 @@ impl<'a> Picture<'a> {
         Ok(Output {
             bytes: match self.layout.format {
                 PlotFormat::Svg => plot.svg.into_bytes(),
-                PlotFormat::Pdf => plot.pdf,
+                PlotFormat::Pdf => plot.pdf(),
                 PlotFormat::Png => plot.drawing.png(png_scale),
                 PlotFormat::Json => {
                     let json = JsonPlot {

@@ -66,6 +66,9 @@ pub struct Row {
     pub audit: Audit,
     /// The settings in which rows of one workload differ. All rows have the same ones.
     pub(crate) settings: Vec<RowSetting>,
+    /// The name of its experiment, if the summary has several.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) experiment: Option<String>,
     /// The directory, if some rows differ in nothing else.
     #[serde(skip)]
     pub(crate) directory: Option<String>,
@@ -310,6 +313,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
                 .is_some_and(|all| all.has_few_samples(*percentile))
         });
         Row {
+            experiment: None,
             sparse,
             workload: group.config().workload.clone(),
             system: group.config().system.to_string(),

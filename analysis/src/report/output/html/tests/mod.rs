@@ -162,7 +162,6 @@ fn text_from_files_is_escaped() {
         caption: Text::plain(HOSTILE),
         svg: "<svg></svg>".to_owned(),
         notes: Text::default(),
-        pdf: Vec::new(),
         drawing: Default::default(),
         command: String::new(),
         is_superseded: false,

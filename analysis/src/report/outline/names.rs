@@ -2,64 +2,82 @@
 //! name, so a name must not depend on the order of the directories, and must never pass to another
 //! experiment.
 
+use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
 use super::Part;
+use crate::AnalysisError;
 use crate::input::arguments::NamedPaths;
 use crate::input::data::{Data, Source};
-use crate::lists::{distinct, join_non_empty};
+use crate::lists::{distinct, join_non_empty, listed};
 use crate::report::output::values::camel_case;
-use crate::report::paper::author::{AuthorFiles, Role};
 use crate::report::wording::cells::numbered;
 
 /// A name is cut after this many characters, so that it fits a line and a file name.
 const MAX_CHARS: usize = 40;
 
+/// The names for which the author of a paper has a file. An experiment keeps such a name.
+#[derive(Default)]
+pub(crate) struct Written {
+    pub(crate) subsections: Vec<String>,
+    pub(crate) discussions: Vec<String>,
+}
+
 /// What an experiment is called.
-pub(in crate::report::paper) struct Name {
+#[derive(Debug)]
+pub(crate) struct Name {
     /// The NAME in its files and labels.
-    pub(in crate::report::paper) id: String,
+    pub(crate) id: String,
     /// The name as the user spelled it, or that of a directory.
-    pub(in crate::report::paper) readable: String,
-    /// The files that its subsection inputs as discussions. There is at least one.
-    pub(in crate::report::paper) discussions: Vec<String>,
+    pub(crate) readable: String,
+    /// The names of the discussions that its subsection inputs. An experiment has at least one.
+    pub(crate) discussed: Vec<String>,
     /// The names that it would have after one of its directories.
-    pub(in crate::report::paper) candidates: Vec<String>,
+    pub(crate) candidates: Vec<String>,
 }
 
 impl Name {
-    /// Returns the name of the generated subsection, without its extension.
-    pub(in crate::report::paper) fn subsection(&self) -> String {
-        format!("{}{}", Role::Subsection.prefix(), self.id)
-    }
-
     /// For example `ExperimentLinkDelay`.
-    pub(in crate::report::paper) fn macro_prefix(&self) -> String {
+    pub(crate) fn macro_prefix(&self) -> String {
         macro_prefix(&self.id)
     }
 }
 
-pub(in crate::report::paper) fn macro_prefix(id: &str) -> String {
+pub(crate) fn macro_prefix(id: &str) -> String {
     format!("Experiment{}", camel_case(id))
 }
 
-/// Names that give the same prefix of macros count as equal.
-fn are_equal(one: &str, other: &str) -> bool {
-    camel_case(one) == camel_case(other)
+/// Checks that different names of the user give different macros, and so different files. Returns
+/// their number.
+pub(super) fn check(named: &[NamedPaths]) -> Result<usize, AnalysisError> {
+    let mut known = HashMap::new();
+    for NamedPaths { name, .. } in named {
+        let earlier = known.entry(camel_case(&id(name))).or_insert(name);
+        if *earlier != name {
+            return Err(AnalysisError::SimilarNames {
+                one: earlier.clone(),
+                other: name.clone(),
+            });
+        }
+    }
+    Ok(known.len())
 }
 
-/// Gives equal names the spelling of the first, so that their directories are one experiment.
-pub(in crate::report::paper) fn unify(named: &[NamedPaths]) -> Vec<NamedPaths> {
-    let unified = named.iter().map(|later| {
-        let first = named
-            .iter()
-            .find(|other| are_equal(&id(&other.name), &id(&later.name)));
-        NamedPaths {
-            name: first.unwrap_or(later).name.clone(),
-            paths: later.paths.clone(),
-        }
-    });
-    unified.collect()
+/// Names the results that answer the questions after their directories.
+pub(super) fn of_questions(data: &Data, questions: &Part, experiments: &[Name]) -> Name {
+    let candidates = Candidate::of_part(data, questions);
+    let mut ids = (0..).map(|nth| numbered(&candidates[0].plain, nth));
+    let id = ids.find(|id| experiments.iter().all(|other| other.id != *id));
+    let mut readable = listed(candidates.iter().map(|one| &one.readable), "and");
+    if experiments.iter().any(|other| other.readable == readable) {
+        readable += " (questions)";
+    }
+    Name {
+        id: id.expect("only finitely many names are taken"),
+        readable,
+        discussed: Vec::new(),
+        candidates: Vec::new(),
+    }
 }
 
 /// The names that one directory offers.
@@ -108,49 +126,41 @@ impl<'d> Candidate<'d> {
 }
 
 /// Returns a different name for each experiment.
-pub(in crate::report::paper) fn names(
-    data: &Data,
-    experiments: &[Part],
-    author: &AuthorFiles,
-) -> Vec<Name> {
+pub(crate) fn names(data: &Data, experiments: &[Part], written: &Written) -> Vec<Name> {
     let naming = Naming {
         candidates: experiments
             .iter()
             .map(|part| Candidate::of_part(data, part))
             .collect(),
-        author,
+        written,
     };
     let mut chosen: Vec<Option<(String, String)>> = experiments
         .iter()
         .map(|part| part.name.as_ref().map(|name| (id(name), name.clone())))
         .collect();
-    let is_free = |chosen: &[Option<(String, String)>], id: &str| {
-        chosen
-            .iter()
-            .flatten()
-            .all(|(other, _)| !are_equal(other, id))
-    };
+    // Names that give the same prefix of macros count as equal.
+    let ids = chosen.iter().flatten().map(|(id, _)| camel_case(id));
+    let mut taken: HashSet<String> = ids.collect();
     let mut by_age: Vec<usize> = (0..experiments.len()).collect();
     by_age.sort_by_key(|at| naming.candidates[*at][0].age);
     for &at in &by_age {
         if chosen[at].is_none() {
-            chosen[at] = naming.kept(at).find(|(id, _)| is_free(&chosen, id));
+            chosen[at] = naming.kept(at).find(|(id, _)| taken.insert(camel_case(id)));
         }
     }
     by_age.retain(|at| chosen[*at].is_none());
-    for &at in &by_age {
+    let plain_names = by_age.iter().map(|at| &naming.candidates[*at][0].plain);
+    let plain_names: Vec<String> = plain_names.map(|name| camel_case(name)).collect();
+    for (&at, plain_name) in by_age.iter().zip(&plain_names) {
         let oldest = &naming.candidates[at][0];
         // Namesakes all get their start time, so that none inherits the discussion of another.
-        let namesakes = by_age
-            .iter()
-            .filter(|other| are_equal(&naming.candidates[**other][0].plain, &oldest.plain));
-        let is_shared = namesakes.count() > 1 || author.has_any(&oldest.plain);
-        let plain = (!is_shared).then(|| oldest.plain.clone());
+        let namesakes = plain_names.iter().filter(|other| *other == plain_name);
+        let is_written = written.subsections.contains(&oldest.plain)
+            || written.discussions.contains(&oldest.plain);
+        let plain = (namesakes.count() == 1 && !is_written).then(|| oldest.plain.clone());
         let dated = (0..).map(|nth| numbered(&oldest.dated, nth));
-        let id = plain
-            .into_iter()
-            .chain(dated)
-            .find(|id| is_free(&chosen, id));
+        let mut ids = plain.into_iter().chain(dated);
+        let id = ids.find(|id| taken.insert(camel_case(id)));
         chosen[at] = id.map(|id| (id, oldest.readable.clone()));
     }
     let chosen: Vec<(String, String)> = chosen.into_iter().flatten().collect();
@@ -162,7 +172,7 @@ pub(in crate::report::paper) fn names(
 struct Naming<'a> {
     /// Those of each experiment.
     candidates: Vec<Vec<Candidate<'a>>>,
-    author: &'a AuthorFiles,
+    written: &'a Written,
 }
 
 impl Naming<'_> {
@@ -182,31 +192,38 @@ impl Naming<'_> {
     /// Returns the ids and readable names for which the author has a file. A subsection counts first.
     fn kept(&self, at: usize) -> impl Iterator<Item = (String, String)> {
         let mut kept = Vec::new();
-        for role in [Role::Subsection, Role::Discussion] {
+        for written in [&self.written.subsections, &self.written.discussions] {
             for candidate in &self.candidates[at] {
                 let ids = candidate.ids().into_iter();
-                let written = ids.filter(|id| self.author.has(role, id) && self.is_uncontested(id));
-                kept.extend(written.map(|id| (id.clone(), candidate.readable.clone())));
+                let ids = ids.filter(|id| written.contains(id) && self.is_uncontested(id));
+                kept.extend(ids.map(|id| (id.clone(), candidate.readable.clone())));
             }
         }
         kept.into_iter()
     }
 
     fn name(&self, at: usize, chosen: &[(String, String)]) -> Name {
-        let (id, readable) = chosen[at].clone();
-        let inherited = self.ids(at).filter(|other| {
-            self.is_uncontested(other) && chosen.iter().all(|(taken, _)| taken != *other)
+        let (id, mut readable) = chosen[at].clone();
+        if chosen
+            .iter()
+            .filter(|(_, other)| *other == readable)
+            .count()
+            > 1
+        {
+            readable.clone_from(&id);
+        }
+        let is_inherited = |other: &String| {
+            self.is_uncontested(other) && chosen.iter().all(|(taken, _)| taken != other)
+        };
+        let mut discussed = distinct([&id].into_iter().chain(self.ids(at)).cloned());
+        discussed.retain(|other| {
+            self.written.discussions.contains(other) && (*other == id || is_inherited(other))
         });
-        let mut discussed = distinct([&id].into_iter().chain(inherited));
-        discussed.retain(|id| self.author.has(Role::Discussion, id));
         if discussed.is_empty() {
-            discussed.push(&id);
+            discussed.push(id.clone());
         }
         Name {
-            discussions: discussed
-                .iter()
-                .map(|id| Role::Discussion.file(id))
-                .collect(),
+            discussed,
             candidates: self.ids(at).cloned().collect(),
             id,
             readable,
@@ -214,7 +231,7 @@ impl Naming<'_> {
     }
 }
 
-pub(in crate::report::paper) fn directory_name(path: &Path) -> String {
+pub(crate) fn directory_name(path: &Path) -> String {
     // `.` has no name.
     let path = match path.file_name() {
         Some(_) => path.to_owned(),
@@ -239,7 +256,7 @@ fn id(name: &str) -> String {
 
 /// Keeps the ASCII letters and digits of a text, in lower case, with hyphens between its words. Such
 /// a name is safe in LaTeX and on any file system.
-pub(super) fn slug(text: &str) -> String {
+pub(crate) fn slug(text: &str) -> String {
     let words = text.split(|c: char| !c.is_ascii_alphanumeric());
     let mut slug = join_non_empty(words.map(str::to_ascii_lowercase), "-");
     slug.truncate(MAX_CHARS);

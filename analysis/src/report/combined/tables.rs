@@ -1,0 +1,84 @@
+//! Joins the tables that have the same name in the reports of several experiments.
+
+use super::{Named, by_experiment};
+use crate::lists::distinct;
+use crate::report::document::{
+    Cell, Column, EXPERIMENT_COLUMN, Role, Table, Text, set_up_sentence,
+};
+
+/// Returns a table with the rows of all. It has the columns of all, and then one for the experiment.
+pub(super) fn joined(tables: &[Named<'_, &Table>]) -> Table {
+    let first = tables[0].1;
+    if tables.len() == 1 {
+        return first.clone();
+    }
+    let columns = columns(tables);
+    let has_one_caption = tables
+        .iter()
+        .all(|(_, table)| table.caption == first.caption);
+    let mut joined = Table::new(&first.name, Text::default(), &columns);
+    joined.output = first.output;
+    if has_one_caption {
+        joined.caption = first.caption.clone();
+    }
+    let mut notes = Vec::new();
+    for &(name, table) in tables {
+        append(&mut joined, name, table);
+        let caption = (!has_one_caption).then(|| table.caption.clone());
+        let set_up = set_up_sentence(&table.set_up).map(Text::plain);
+        let conditions = (!table.conditions.is_empty())
+            .then(|| Text::plain(format!("Conditions: {}.", table.conditions)));
+        let own = caption.into_iter().chain(table.notes.clone());
+        let own = own.chain(set_up).chain(conditions);
+        notes.extend(
+            own.filter(|text| !text.content().is_empty())
+                .map(|text| (name, text)),
+        );
+    }
+    joined.notes = by_experiment(notes, tables.len());
+    joined
+}
+
+/// The columns that name a row in any table come first.
+fn columns(tables: &[Named<'_, &Table>]) -> Vec<Column> {
+    let names = tables
+        .iter()
+        .flat_map(|(_, table)| &table.columns[..table.name_columns()]);
+    let values = tables
+        .iter()
+        .flat_map(|(_, table)| &table.columns[table.name_columns()..]);
+    let mut columns: Vec<Column> = Vec::new();
+    for column in names.chain(values) {
+        match columns.iter_mut().find(|known| known.key == column.key) {
+            Some(known) => known.labels = distinct([&known.labels[..], &column.labels].concat()),
+            None => columns.push(column.clone()),
+        }
+    }
+    columns.push(Column::text(EXPERIMENT_COLUMN, "experiment").with_role(Role::Condition));
+    columns
+}
+
+fn append(joined: &mut Table, name: &str, table: &Table) {
+    let offset = joined.rows.len();
+    let columns = joined.columns.iter();
+    let positions: Vec<Option<usize>> = columns.map(|column| table.position(&column.key)).collect();
+    for row in &table.rows {
+        let cell = |at: &Option<usize>| at.map_or(Cell::Unknown, |at| row[at].clone());
+        let mut cells: Vec<Cell> = positions.iter().map(cell).collect();
+        *cells.last_mut().expect("it is the experiment's") = Cell::text(name);
+        joined.row(cells);
+    }
+    let moved = |rows: &[usize]| rows.iter().map(|at| at + offset).collect::<Vec<_>>();
+    joined.preferred_rows.extend(moved(&table.preferred_rows));
+    joined.fixed_rate_rows.extend(moved(&table.fixed_rate_rows));
+    joined.data_only_rows.extend(moved(&table.data_only_rows));
+    let shown = table.shown_by_row.iter().cloned();
+    joined
+        .shown_by_row
+        .extend(shown.map(|(at, shown)| (at + offset, shown)));
+    let marks = table.csv_only_marks.iter().cloned();
+    joined
+        .csv_only_marks
+        .extend(marks.map(|(at, key)| (at + offset, key)));
+    joined.facts.extend(table.facts.iter().cloned());
+}

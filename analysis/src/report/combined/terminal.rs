@@ -1,0 +1,41 @@
+//! Prints several experiments one by one.
+
+use crate::report::document::Document;
+use crate::report::document::text::{one_line, wrap};
+use crate::report::output::summary::{heading, paragraphs, warnings};
+use crate::report::own::OwnReport;
+use crate::report::sections::summary::Summary;
+
+/// Returns the verdict and the warnings, and then each experiment's finding and main table.
+pub(in crate::report) fn styled(summary: &Summary, reports: &[OwnReport], end: &str) -> String {
+    let mut parts = vec![summary.styled_verdict() + &warnings(&summary.warnings)];
+    for report in reports {
+        let lines = report.findings.iter().flat_map(|finding| wrap(finding, ""));
+        let findings: String = lines.map(|line| line + "\n").collect();
+        parts.push(heading(&report.title()) + &findings);
+        // The probes of a search are not its result.
+        if !report.is_search {
+            let (table, _) = report.summary.main_table(&report.layout);
+            parts.push(table);
+        }
+    }
+    parts.push(end.to_owned());
+    paragraphs(&parts)
+}
+
+/// Returns what `--details` prints.
+pub(in crate::report) fn details(
+    summary: &Summary,
+    document: &Document,
+    reports: &[OwnReport],
+) -> String {
+    let mut parts = vec![one_line(&document.title), one_line(&summary.verdict)];
+    for report in reports {
+        parts.push(format!(
+            "Experiment {}\n{}",
+            one_line(&report.name),
+            report.details
+        ));
+    }
+    paragraphs(&parts)
+}

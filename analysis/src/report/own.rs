@@ -1,0 +1,66 @@
+//! The report of one experiment, as if no other had been given.
+
+use crate::report::document::Document;
+use crate::report::outline::{Entry, EntryKind};
+use crate::report::output::terminal;
+use crate::report::sections::compose::compose;
+use crate::report::sections::finding::{self, Form};
+use crate::report::sections::summary::{Layout, Summary};
+use crate::report::wording::context::Context;
+
+/// The list of experiments has this many answers to the questions. Their section has all.
+const MAX_ANSWERS: usize = 3;
+
+#[derive(Debug)]
+pub(crate) struct OwnReport {
+    /// The experiment's name, as the user spelled it.
+    pub(crate) name: String,
+    pub(crate) is_search: bool,
+    pub(crate) summary: Summary,
+    pub(crate) layout: Layout,
+    pub(crate) document: Document,
+    /// What `--details` prints.
+    pub(crate) details: String,
+    /// Its result in short, for a list of experiments. There is at least one text.
+    pub(crate) findings: Vec<String>,
+}
+
+impl OwnReport {
+    pub(crate) fn new(entry: &Entry, context: &Context<'_>) -> OwnReport {
+        let summary = Summary::new(context);
+        let document = compose(context, &summary);
+        OwnReport {
+            name: entry.name.readable.clone(),
+            is_search: context.data.has_search(),
+            layout: Layout::new(context, &summary, &document),
+            details: terminal::terminal(context, &document),
+            findings: short_findings(entry, context, &summary),
+            summary,
+            document,
+        }
+    }
+
+    /// Returns the name, and what was measured.
+    pub(crate) fn title(&self) -> String {
+        match &self.document.headline {
+            Some(headline) => format!("{}: {headline}", self.name),
+            None => self.name.clone(),
+        }
+    }
+}
+
+fn short_findings(entry: &Entry, context: &Context<'_>, summary: &Summary) -> Vec<String> {
+    if entry.kind == EntryKind::Questions {
+        let answers = summary.answers.iter().take(MAX_ANSWERS);
+        let answers: Vec<String> = answers.map(|answer| answer.text.clone()).collect();
+        // Stress runs have only their verdict.
+        return match answers[..] {
+            [] => vec![summary.verdict.clone()],
+            _ => answers,
+        };
+    }
+    vec![match &finding::findings(context)[..] {
+        [] => "There is no valid run.".to_owned(),
+        all => finding::paragraph_in(Form::Short, &all[..1], &[]),
+    }]
+}

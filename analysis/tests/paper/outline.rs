@@ -1,0 +1,246 @@
+//! A report and a paper of several experiments show each one's own numbers.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use proptest::prelude::*;
+use proptest::sample::subsequence;
+use serde_json::Value;
+use telegraft_analysis::AnalysisError;
+use telegraft_analysis::report::{Arguments, Draft, default_out, draft_of, write_paper_with};
+use telegraft_test_support::set_cells;
+
+use super::experiments::{delays, results, sizes};
+use super::subject::{generated, program_results};
+use crate::data;
+
+/// Parses a command line whose directories are below `root`.
+fn arguments(root: &Path, line: &str) -> Arguments {
+    let word = |word: &str| match word.split_once('=') {
+        Some((name, directory)) => format!("{name}={}", root.join(directory).display()).into(),
+        None => root.join(word),
+    };
+    Arguments::parse(&line.split(' ').map(word).collect::<Vec<PathBuf>>()).unwrap()
+}
+
+fn report(root: &Path, line: &str) -> Draft {
+    draft_of(&arguments(root, line), &[]).unwrap()
+}
+
+fn json(draft: &Draft) -> Value {
+    serde_json::from_str(&draft.json().unwrap()).unwrap()
+}
+
+/// Returns the known values in the rows of one experiment.
+fn rows(rows: &Value, experiment: &str) -> Vec<Value> {
+    let mut rows = rows.as_array().unwrap().clone();
+    rows.retain(|row| row.get("experiment").is_none_or(|name| name == experiment));
+    for row in &mut rows {
+        let cells = row.as_object_mut().unwrap();
+        cells.retain(|key, value| key != "experiment" && !value.is_null());
+    }
+    rows
+}
+
+/// Returns the macros that begin with `prefix`, without it.
+fn macros(file: &Path, prefix: &str) -> BTreeMap<String, String> {
+    let text = fs::read_to_string(file).unwrap();
+    let definitions = text.lines().filter_map(|line| {
+        let rest = line.strip_prefix("\\newcommand{\\")?.strip_prefix(prefix)?;
+        let (name, value) = rest.split_once('}')?;
+        Some((name.to_owned(), value.to_owned()))
+    });
+    definitions.collect()
+}
+
+/// What an experiment's own report has.
+struct Alone {
+    json: Value,
+    macros: BTreeMap<String, String>,
+}
+
+#[test]
+fn an_experiment_has_the_same_numbers_alone_in_a_report_and_in_a_paper() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path();
+    // All have one configuration in common, each with another throughput.
+    sizes(root, "sizes");
+    delays(root, "delays");
+    results(root, "one", &[|row| row.ok = 465]);
+    results(root, "two", &[|row| row.ok = 3_720]);
+    results(root, "three", &[|row| row.failover_ms = Some(150.0)]);
+    let experiments = vec![
+        ("sizes", "sizes", "ExperimentSizes"),
+        ("delays", "delays", "ExperimentDelays"),
+        ("busy=one", "busy", "ExperimentBusy"),
+        ("quiet=two", "quiet", "ExperimentQuiet"),
+        ("crash=three", "crash", "ExperimentCrash"),
+    ];
+    let out = root.join("out");
+    let values = out.join("tables/values.tex");
+    let mut alone = BTreeMap::new();
+    for (word, name, _) in &experiments {
+        let draft = report(root, word);
+        draft.write(&out).unwrap();
+        let own = Alone {
+            json: json(&draft),
+            macros: macros(&values, ""),
+        };
+        alone.insert(*name, own);
+    }
+    let config = ProptestConfig {
+        cases: 8,
+        max_shrink_iters: 10,
+        failure_persistence: None,
+        rng_seed: proptest::test_runner::RngSeed::Fixed(7),
+        ..ProptestConfig::default()
+    };
+    proptest!(config, |(chosen in subsequence(experiments.clone(), 2..=5).prop_shuffle())| {
+        let words: Vec<&str> = chosen.iter().map(|(word, ..)| *word).collect();
+        let line = words.join(" ");
+        let draft = report(root, &line);
+        draft.write(&out).unwrap();
+        let all = json(&draft);
+        write_paper_with(&arguments(root, &line), &[], &root.join("paper")).unwrap();
+        for (nth, (_, name, prefix)) in chosen.into_iter().enumerate() {
+            let own = &alone[name];
+            prop_assert_eq!(all["experiments"][nth]["name"].as_str(), Some(name));
+            let summary = |report: &Value| rows(&report["summary"]["rows"], name);
+            prop_assert_eq!(summary(&all), summary(&own.json));
+            for (table, content) in own.json["tables"].as_object().unwrap() {
+                let joined = rows(&all["tables"][table]["rows"], name);
+                prop_assert_eq!(joined, rows(&content["rows"], name), "{} of {}", table, name);
+            }
+            let in_report = macros(&values, prefix);
+            let in_paper = macros(&root.join("paper/generated/values.tex"), prefix);
+            prop_assert_eq!(&in_report, &in_paper);
+            let common: Vec<_> = own.macros.keys().filter(|key| in_paper.contains_key(*key)).collect();
+            prop_assert!(common.iter().any(|key| key.ends_with("Throughput")));
+            for key in common {
+                prop_assert_eq!(&in_paper[key], &own.macros[key]);
+            }
+        }
+    });
+}
+
+#[test]
+fn each_experiment_has_a_section_with_its_own_table_and_plot() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path();
+    sizes(root, "a");
+    sizes(root, "b");
+    let draft = report(root, "read/write=a after=b");
+    let out = root.join("out");
+    draft.write(&out).unwrap();
+    let markdown = &draft.report().markdown;
+    for (name, id) in [("read/write", "read-write"), ("after", "after")] {
+        assert!(markdown.contains(&format!("\n## {name}: ")), "{markdown}");
+        assert!(markdown.contains(&format!("(plots/throughput-replicas--{id}.svg)")));
+        assert!(out.join(format!("tables/results--{id}.tex")).exists());
+        assert!(draft.styled_summary("").contains(&format!("{name}: ")));
+    }
+    let table = fs::read_to_string(out.join("tables/results.csv")).unwrap();
+    let last_cells = table.lines().map(|line| line.rsplit(',').next().unwrap());
+    let expected = ["experiment", "read/write", "read/write", "after", "after"];
+    assert_eq!(last_cells.collect::<Vec<_>>(), expected);
+    // The files of the former experiments do not stay.
+    report(root, "a").write(&out).unwrap();
+    assert!(!out.join("tables/results--after.tex").exists());
+    assert!(!out.join("plots/throughput-replicas--after.svg").exists());
+}
+
+#[test]
+fn the_verdict_covers_all_experiments() {
+    let dir = tempfile::tempdir().unwrap();
+    sizes(dir.path(), "good");
+    let bad = delays(dir.path(), "bad");
+    set_cells(
+        &bad.join("runs.csv"),
+        "audit",
+        "lost a message",
+        |row, _| row > 1,
+    );
+    let draft = report(dir.path(), "good bad");
+    assert_eq!(draft.summary().consistent, Some(false));
+}
+
+#[test]
+fn several_inputs_get_the_same_directory_of_their_own() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path();
+    sizes(root, "a");
+    delays(root, "b");
+    delays(root, "elsewhere/b");
+    let out = |line| default_out(&arguments(root, line).paths);
+    assert_eq!(out("a"), root.join("a"));
+    assert_eq!(out("a b"), root.join("a+b-report"));
+    assert_eq!(out("b a"), out("a b"));
+    assert_ne!(out("a elsewhere/b"), out("a b"));
+    // A wildcard then finds the report too.
+    report(root, "a b").write(&out("a b")).unwrap();
+    assert_eq!(out("a a+b-report b"), out("a b"));
+}
+
+/// Writes results of a program with `sends` per trial, measured on a day of one month.
+fn measured(root: &Path, directory: &str, day: u32, sends: u64) -> PathBuf {
+    let path = program_results(root, directory, "mine", &[(3, sends)]);
+    let time = format!("2026-03-{day:02}T10:00:00Z");
+    set_cells(&path.join("runs.csv"), "started_at", &time, |row, _| {
+        row > 1
+    });
+    path
+}
+
+#[test]
+fn the_newest_finished_measurement_of_a_program_counts() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path();
+    let old = measured(root, "old", 1, 930);
+    measured(root, "new", 2, 1_860);
+    let suite = measured(root, "draft", 3, 2_790).join("suite.toml");
+    let text = fs::read_to_string(&suite).unwrap();
+    fs::write(suite, format!("draft = true\n{text}")).unwrap();
+    let unfinished = measured(root, "unfinished", 4, 3_720);
+    fs::write(unfinished.join("bench.unfinished"), "later-t1\n").unwrap();
+    let paper = |line| {
+        let out = root.join("paper");
+        let paper = write_paper_with(&arguments(root, line), &[], &out).unwrap();
+        (generated(&out), paper.left_out.join("\n"))
+    };
+    let (expected, _) = paper("new");
+    for line in ["old new", "new old", "unfinished draft old new"] {
+        let (files, notes) = paper(line);
+        assert_eq!(files["speed-answer.tex"], expected["speed-answer.tex"]);
+        assert!(notes.contains(&old.display().to_string()), "{notes}");
+        let answers = report(root, line).summary().answers.clone();
+        assert_eq!(answers[0], report(root, "new").summary().answers[0]);
+    }
+    let both = json(&report(root, "before=old after=new"));
+    assert_eq!(both["summary"]["rows"][0]["experiment"], "before");
+    assert_eq!(both["summary"]["rows"][1]["experiment"], "after");
+    set_cells(
+        &old.join("runs.csv"),
+        "audit",
+        "lost a message",
+        |row, _| row > 1,
+    );
+    assert_eq!(report(root, "old new").summary().consistent, Some(false));
+}
+
+#[test]
+fn similar_names_and_too_many_experiments_are_refused() {
+    let error = |names: &[String]| {
+        let word = |name: &String| format!("{name}={}", data("well").display()).into();
+        let words: Vec<PathBuf> = names.iter().map(word).collect();
+        draft_of(&Arguments::parse(&words).unwrap(), &[]).unwrap_err()
+    };
+    let similar = error(&["rtt<10ms", "rtt>10ms"].map(String::from));
+    assert!(matches!(similar, AnalysisError::SimilarNames { .. }));
+    let names: Vec<String> = (0..251).map(|nth| format!("e{nth}")).collect();
+    let too_many = error(&names);
+    assert!(matches!(
+        too_many,
+        AnalysisError::TooManyExperiments { count: 251 }
+    ));
+}
