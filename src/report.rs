@@ -143,7 +143,7 @@ enum Export {
 
 pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     let arguments = Arguments::parse(&args.directories)?;
-    args.directories.clone_from(&arguments.paths);
+    let as_given = std::mem::replace(&mut args.directories, arguments.paths.clone());
     let default_directory = default_out(&args.directories);
     let out = args.out.as_ref().unwrap_or(&default_directory);
     let is_output_file =
@@ -177,7 +177,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         check_imported(&args, directory, is_mixed)?;
     }
     if let Some(file) = &args.write_up {
-        return refresh_write_up(&args, out, file);
+        return refresh_write_up(&args, &as_given, out, file);
     }
     if let Some(directory) = criterion {
         let report = ForeignReport::of_criterion(directory, args.baseline.as_deref())?;
@@ -275,10 +275,6 @@ fn paper(args: &Args, arguments: &Arguments, out: &Path) -> Result<Exit, Failure
             say!("{line}");
         }
     }
-    let result_directories = args.directories.iter().filter(|path| !is_criterion(path));
-    if result_directories.count() > 1 && paper.contents.is_empty() {
-        say!("note: with several directories, some macros get the directory's name.");
-    }
     for note in &paper.left_out {
         say!("note: {note}");
     }
@@ -309,10 +305,15 @@ fn paper(args: &Args, arguments: &Arguments, out: &Path) -> Result<Exit, Failure
     Ok(Exit::Done)
 }
 
-/// Runs `--write-up`.
-fn refresh_write_up(args: &Args, out: &Path, file: &Path) -> Result<Exit, Failure> {
+/// Runs `--write-up`. The `directories` may name experiments.
+fn refresh_write_up(
+    args: &Args,
+    directories: &[PathBuf],
+    out: &Path,
+    file: &Path,
+) -> Result<Exit, Failure> {
     let (outcome, warnings) = write_up_with(
-        &args.directories,
+        directories,
         &args.percentile_args.percentiles,
         out,
         file,

@@ -43,9 +43,6 @@ pub(crate) struct Group<'a> {
     /// How the group differs from others with the same workload, system and replicas; mostly empty.
     /// ⚠ The label is part of the [id](super::id) of the group's table rows, so it must not change.
     pub(crate) label: String,
-    /// The label as the names of LaTeX macros spell it: without the derived settings, and with a hash
-    /// if only these tell groups apart.
-    pub(crate) macro_label: String,
     /// The aspects that `label` names.
     pub(crate) labelled: Vec<Aspect>,
     /// The configuration's settings.
@@ -83,7 +80,6 @@ impl<'a> Group<'a> {
                 .filter(|run| run.is_included())
                 .collect(),
             label: String::new(),
-            macro_label: String::new(),
             labelled: Vec::new(),
             settings: settings(runs[0].config()),
             runs,
@@ -426,7 +422,6 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
             .collect();
         for (nth, at) in similar.iter().enumerate() {
             let mut label = String::new();
-            let mut macro_label = String::new();
             for (column, (aspect, value)) in all_settings[nth].iter().enumerate() {
                 let (_, first_value) = &all_settings[0][column];
                 let is_named =
@@ -437,7 +432,6 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
                     };
                 if is_named && !aspect.is(Setting::is_derived) {
                     label += &format!(", {}", aspect.label(groups[*at].config()));
-                    macro_label += &format!(", {}", aspect.macro_label(groups[*at].config()));
                     groups[*at].labelled.push(*aspect);
                 }
             }
@@ -454,7 +448,6 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
             let hash = format!(", configuration {}", group.config().config_hash);
             let hash = text_if(label.is_empty() && nth > 0, hash);
             let has_twin = all_settings[..nth].contains(&group.settings);
-            group.macro_label = macro_label + &suffix + &hash;
             group.label = label + &text_if(has_twin, hash);
         }
     }

@@ -26,6 +26,7 @@ mod own;
 mod paper;
 pub mod query;
 mod query_commands;
+pub(crate) mod quotable;
 pub(crate) mod sections;
 mod user_table;
 pub(crate) mod wording;
@@ -46,14 +47,12 @@ use telegraft_formats::results::Percentile;
 use crate::AnalysisError;
 pub use crate::input::arguments::Arguments;
 pub use crate::input::criterion::is_criterion;
-use crate::input::data::Data;
 pub use crate::input::locate::{default_out, is_user_table};
 use document::{Document, TableId};
 use outline::{Entry, EntryKind, Outline};
-use output::values::Macros;
+use output::values::Values;
 use output::{earlier, files, json, markdown, values};
 use own::OwnReport;
-use sections::compose::compose;
 use wording::context::Context;
 
 /// A report.
@@ -127,19 +126,18 @@ pub fn draft_of(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Dra
     let own_reports: Vec<OwnReport> = zip(&outline.entries, &contexts)
         .map(|(entry, context)| OwnReport::new(entry, context))
         .collect();
-    let (combined, values) = if let [only] = &own_reports[..] {
-        (None, values::values(&contexts[0], &only.summary))
+    let values = zip(&outline.entries, &contexts).map(|(entry, context)| {
+        let has_prefix = contexts.len() > 1 && entry.kind != EntryKind::Questions;
+        Values::new(context, has_prefix.then(|| entry.name.macro_prefix()), &[])
+    });
+    let values: Vec<Values<'_>> = values.collect();
+    let (combined, values) = if own_reports.len() == 1 {
+        (None, values::file(&contexts[0], &values))
     } else {
         let whole = Context::new(&outline.whole);
         let summary = combined::summary(&whole, &own_reports);
         let document = combined::document(&whole, &summary, &outline.entries, &own_reports);
-        let mut macros = Macros::of_first_experiments(&whole, &outline.directories_in(whole.data));
-        for (entry, (context, own)) in zip(&outline.entries, zip(&contexts, &own_reports)) {
-            if entry.kind != EntryKind::Questions {
-                macros.add(&entry.name.macro_prefix(), context, &own.summary);
-            }
-        }
-        (Some((summary, document)), macros.into_file())
+        (Some((summary, document)), values::file(&whole, &values))
     };
     let report = match &combined {
         None => Report {
@@ -250,10 +248,4 @@ impl Draft {
             out,
         )
     }
-}
-
-/// Creates the report of `data` as a document.
-pub(crate) fn document(data: &Data) -> Document {
-    let context = Context::new(data);
-    compose(&context, &Summary::new(&context))
 }

@@ -7,6 +7,7 @@ use crate::report::sections::compose::compose;
 use crate::report::sections::finding::{self, Form};
 use crate::report::sections::summary::{Layout, Summary};
 use crate::report::wording::context::Context;
+use crate::report::wording::precedence::Precedence;
 
 /// The list of experiments has this many answers to the questions. Their section has all.
 const MAX_ANSWERS: usize = 3;
@@ -16,6 +17,7 @@ pub(crate) struct OwnReport {
     /// The experiment's name, as the user spelled it.
     pub(crate) name: String,
     pub(crate) is_search: bool,
+    pub(crate) precedence: Precedence,
     pub(crate) summary: Summary,
     pub(crate) layout: Layout,
     pub(crate) document: Document,
@@ -32,6 +34,7 @@ impl OwnReport {
         OwnReport {
             name: entry.name.readable.clone(),
             is_search: context.data.has_search(),
+            precedence: Precedence::of_results(context),
             layout: Layout::new(context, &summary, &document),
             details: terminal::terminal(context, &document),
             findings: short_findings(entry, context, &summary),

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use crate::lists::up_to;
+
 /// The number of known names that an error lists at most.
 const MAX_LISTED_NAMES: usize = 40;
 
@@ -65,6 +67,16 @@ pub enum Problem {
         /// The names that exist.
         known: Vec<String>,
     },
+    /// A key fits several values.
+    #[error("`{key}` fits {count} values; {}", describe_keys(keys))]
+    AmbiguousKey {
+        /// The key in the marker.
+        key: String,
+        /// The number of values.
+        count: usize,
+        /// The keys that fit only one of them.
+        keys: Vec<String>,
+    },
     /// The results that the marker names cannot be read.
     #[error("the results in {} cannot be used: {reason}", path.display())]
     Results {
@@ -87,6 +99,14 @@ pub enum Problem {
         /// The command that writes it.
         command: String,
     },
+}
+
+fn describe_keys(keys: &[String]) -> String {
+    if keys.is_empty() {
+        return "no key tells them apart, so name one directory with `KEY from DIR`".to_owned();
+    }
+    let keys = keys.iter().map(|key| format!("`{key}`")).collect();
+    format!("use one of these: {}", up_to(MAX_LISTED_NAMES, keys))
 }
 
 fn describe_known_names(names: &[String]) -> String {

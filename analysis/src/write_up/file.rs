@@ -15,12 +15,13 @@ use super::error::{LineError, Problem};
 use super::markers::Request;
 use super::refresh::refresh;
 use super::warning::{Concern, Warning};
+use crate::input::arguments::Arguments;
 use crate::input::criterion::{self, is_criterion};
-use crate::input::data::Data;
 use crate::lists::distinct;
+use crate::report::document::Figure;
 use crate::report::document::text::one_line;
-use crate::report::document::{Document, Figure};
 use crate::report::output::own_files::is_plot;
+use crate::report::quotable::Quotable;
 use crate::{AnalysisError, report};
 
 /// The directory of the plots in a result directory.
@@ -76,10 +77,10 @@ fn format_errors(path: &Path, errors: &[LineError]) -> String {
     errors.iter().map(line).collect::<Vec<String>>().join("\n")
 }
 
-/// Refreshes the Markdown file `file` from the result directories `paths`. Figures are linked to
-/// the plots of the report in `out`. If that report has another plot, the right one is written
-/// into `NAME-plots/` beside `NAME.md`. The file is replaced atomically,
-/// or not at all if `check` is set or an error occurs.
+/// Refreshes the Markdown file `file` from the result directories `paths`, which may name
+/// experiments as `NAME=DIR,DIR`. Figures are linked to the plots of the report in `out`. If that
+/// report has another plot, the right one is written into `NAME-plots/` beside `NAME.md`. The file
+/// is replaced atomically, or not at all if `check` is set or an error occurs.
 ///
 /// # Errors
 /// If the results or the file cannot be read, the file cannot be written, a marker has an error, or
@@ -198,7 +199,9 @@ impl PlotDirectory {
 
 /// The report of some results, with the directory of its plots.
 struct Results {
-    document: Document,
+    report: Quotable,
+    /// The write-up.
+    file: PathBuf,
     plots: PlotDirectory,
     /// Where a plot goes if `plots` has another. That one belongs to its report, so it must stay.
     copies: PlotDirectory,
@@ -213,20 +216,18 @@ impl Results {
         out: &Path,
         file: &Path,
     ) -> Result<Self, WriteUpError> {
-        let document = match paths {
+        let arguments = Arguments::parse(paths)?;
+        let report = match &arguments.paths[..] {
             [only] if is_criterion(only) => {
                 let benchmarks = criterion::read(only, None).map_err(AnalysisError::from)?;
                 let (document, _) = report::microbench::compose(&benchmarks, None);
-                document
+                Quotable::new(document)
             }
-            _ => {
-                let data = Data::read(paths)?.with_percentiles(percentiles);
-                data.check_readable()?;
-                report::document(&data)
-            }
+            _ => Quotable::read(&arguments, percentiles)?,
         };
         Ok(Results {
-            document,
+            report,
+            file: file.to_owned(),
             plots: PlotDirectory::new(out.join(PLOTS), file)?,
             copies: PlotDirectory::beside(file)?,
             command: report_command(paths, out),
@@ -241,7 +242,13 @@ impl Results {
             concerns.extend(concern);
             Ok(target)
         };
-        let mut content = content(&self.document, request.kind, request.name, &mut link)?;
+        let mut content = content(
+            &self.report,
+            request.kind,
+            request.name,
+            &self.file,
+            &mut link,
+        )?;
         content.concerns.extend(concerns);
         Ok(content)
     }
@@ -326,7 +333,7 @@ fn replace(file: &Path, text: &str) -> io::Result<()> {
 }
 
 /// Returns the relative path from a file to a directory, which need not exist.
-fn relative(file: &Path, to: &Path) -> io::Result<PathBuf> {
+pub(super) fn relative(file: &Path, to: &Path) -> io::Result<PathBuf> {
     let resolve = |path: &Path| path.canonicalize().or_else(|_| absolute(path));
     let from = resolve(file)?;
     let to = resolve(to)?;

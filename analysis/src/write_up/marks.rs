@@ -1,4 +1,4 @@
-//! Finds the reasons for the marks of a quoted value. A write-up has no notes, so its author is warned.
+//! Finds the reasons for the marks of a quoted value. A write-up has no notes, so its author gets them.
 
 use crate::report::document::{Cell, ColumnKind, Table, doubts};
 

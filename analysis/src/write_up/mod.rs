@@ -9,11 +9,11 @@
 //! | `<!-- telegraft:value TABLE/ROW/COLUMN -->` | a cell of a table, within a line |
 //!
 //! `ROW` consists of the row's text cells before its first number, joined with `/`; the last ones
-//! may be left out. Of several matching rows, the first is used, with a warning. Marks (⚠) are
+//! may be left out. A key that fits several rows is an error. Marks (⚠) are
 //! ignored, and `x` matches `×`.
 //! `COLUMN` is the column's name in the table's CSV file. For example,
-//! `latency/chat/send/telegraft x3/p99_ms` is a number. A value that may be distorted is written without
-//! its mark, and `telegraft report --write-up` warns about it.
+//! `latency/chat/send/telegraft x3/p99_ms` is a number. A value that may be distorted is followed by †,
+//! and `telegraft report --write-up` prints the reason.
 //!
 //! A marker can end with ` from DIR`, the path of another result directory relative to the file. So
 //! one text can quote several results.
@@ -29,6 +29,8 @@ mod file;
 mod markers;
 mod marks;
 mod refresh;
+mod rows;
+mod value;
 mod warning;
 
 pub use error::{LineError, Problem};

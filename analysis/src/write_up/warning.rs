@@ -3,11 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use crate::lists::up_to;
 use crate::report::document::MARK;
-
-/// The most keys that a warning lists.
-const MAX_LISTED_KEYS: usize = 8;
 
 /// A warning about one marker.
 #[derive(Debug, PartialEq)]
@@ -23,8 +19,6 @@ pub(super) enum Concern {
     Marked(Vec<String>),
     /// A note that a table has on the value.
     Note(String),
-    /// The key fits several rows. Each has its own key here, and the first row is used.
-    Ambiguous(Vec<String>),
     /// The report's file has another plot, so the write-up links to its own `copy`.
     CopiedPlot { other: PathBuf, copy: PathBuf },
 }
@@ -35,24 +29,10 @@ impl fmt::Display for Warning {
         match &self.concern {
             Concern::Marked(reasons) => write!(
                 f,
-                "{MARK} The report marks `{key}`: {}. Say so in your text, or measure again.",
+                "{MARK} The report marks `{key}`: {}. Explain its † in your text, or measure again.",
                 reasons.join("; ")
             ),
             Concern::Note(sentences) => write!(f, "note on `{key}`: {sentences}"),
-            Concern::Ambiguous(keys) if keys.iter().all(|other| *other == keys[0]) => write!(
-                f,
-                "{MARK} `{key}` fits {} rows, and takes the first. No key tells them apart.",
-                keys.len()
-            ),
-            Concern::Ambiguous(keys) => write!(
-                f,
-                "{MARK} `{key}` fits {} rows, and takes the first. Choose one by its key: {}.",
-                keys.len(),
-                up_to(
-                    MAX_LISTED_KEYS,
-                    keys.iter().map(|key| format!("`{key}`")).collect()
-                )
-            ),
             Concern::CopiedPlot { other, copy } => write!(
                 f,
                 "note: {} was drawn from other results or by another version, so `{key}` links to {}.",

@@ -169,24 +169,6 @@ fn tables_plots_and_the_paper_name_a_fault_that_all_runs_share() {
 }
 
 #[test]
-fn macros_find_a_configuration_by_its_hash() {
-    let root = tempfile::tempdir().unwrap();
-    let paths = [
-        results(root.path(), "calm", SUITE, |_| {}),
-        crash(root.path(), "crash", |_| {}),
-    ];
-    let out = root.path().join("report");
-    report::write_all(&paths, &out).unwrap();
-    let macros = fs::read_to_string(out.join("tables/values.tex")).unwrap();
-    for suffix in ["Throughput", "NoTwoThroughput", "ConfigurationCrashOutage"] {
-        assert!(
-            macros.contains(&format!("{{\\ThreeReplicasWriteHeavy{suffix}}}")),
-            "{macros}"
-        );
-    }
-}
-
-#[test]
 fn compared_outages_come_with_their_election_timeouts() {
     let root = tempfile::tempdir().unwrap();
     let ours = crash(root.path(), "a", |row| {

@@ -101,7 +101,7 @@ impl Output<'_> {
             }),
             ("macros", _) => {
                 let macros = self.table_file("values", "tex");
-                names.all(|suffix| macros.contains(&format!("{{\\{owner}{suffix}}}")))
+                names.all(|suffix| macros.contains(&format!("command{{\\{owner}{suffix}}}")))
             }
             ("table", _) => has_columns(header(&self.query(owner, TableFormat::Csv)), list),
             ("table-json", _) => {

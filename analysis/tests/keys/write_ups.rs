@@ -55,7 +55,7 @@ fn stored_rate(results: &Path, ops: &[&str], setting: &str, value: &str) -> f64 
 }
 
 #[test]
-fn a_key_that_fits_several_rows_keeps_its_value_and_gets_a_key_for_each_row() {
+fn a_key_that_fits_several_rows_gives_an_error_with_a_key_for_each_row() {
     let dir = tempfile::tempdir().unwrap();
     let results = results(dir.path().join("sizes"), &[1, 3, 5]);
     let rates = ["1", "3", "5"].map(|size| stored_rate(&results, &["send"], "replicas", size));
@@ -63,7 +63,7 @@ fn a_key_that_fits_several_rows_keeps_its_value_and_gets_a_key_for_each_row() {
 }
 
 #[test]
-fn a_key_that_means_the_main_row_gets_the_keys_of_the_others_too() {
+fn a_sweep_has_no_main_row_that_a_short_key_could_mean() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("clients");
     let variants = [1, 16, 64].map(|clients| -> Variant {
@@ -80,18 +80,17 @@ fn a_key_that_means_the_main_row_gets_the_keys_of_the_others_too() {
     assert_offers_each_row(&path, "summary/write-heavy/3/ops_per_s", rates);
 }
 
-/// Checks that `key` takes the first of three rows, which have these `rates`, and that its warning
-/// has a key for each.
+/// Checks that `key` fits three rows, which have these `rates`, and that its error has a key for each.
 fn assert_offers_each_row(results: &Path, key: &str, rates: [f64; 3]) {
-    let (first, warnings) = quote(results, key);
-    let [warning] = warnings.as_slice() else {
-        panic!("{warnings:?}");
-    };
-    assert!(warning.contains("fits 3 rows"), "{warning}");
+    let file = results.join("text.md");
+    let text = format!("a <!-- telegraft:value {key} -->?<!-- /telegraft -->");
+    fs::write(&file, &text).unwrap();
+    let error = write_up_with(&[results.to_owned()], &[], results, &file, false).unwrap_err();
+    assert_eq!(fs::read_to_string(file).unwrap(), text);
+    let error = error.to_string();
     // The first quoted word is the author's key.
-    let offered: Vec<&str> = warning.split('`').skip(3).step_by(2).collect();
-    assert_eq!(offered.len(), 3, "{warning}");
-    assert_eq!(quote(results, offered[0]).0, first);
+    let offered: Vec<&str> = error.split('`').skip(3).step_by(2).collect();
+    assert_eq!(offered.len(), 3, "{error}");
     for (key, rate) in offered.into_iter().zip(rates) {
         let (value, warnings) = quote(results, key);
         let error = value / rate - 1.0;

@@ -33,12 +33,7 @@ pub(super) fn written_table(path: &Path, file: &str) -> String {
 fn programs_get_plain_values_and_the_reason_in_the_flags() {
     let dirs = [Flaw::None, Flaw::Stall].map(|flaw| result("mine", flaw, 7_000));
     let [clean, stalled] = dirs.each_ref().map(|dir| dir.path().join("results"));
-    for file in [
-        "throughput.csv",
-        "effects.csv",
-        "replicas.csv",
-        "values.tex",
-    ] {
+    for file in ["throughput.csv", "effects.csv", "replicas.csv"] {
         assert_eq!(written_table(&stalled, file), written_table(&clean, file));
     }
     let [clean_json, json] = [&clean, &stalled]
@@ -66,7 +61,7 @@ fn programs_get_plain_values_and_the_reason_in_the_flags() {
     let marker = "a <!-- telegraft:value results/5/p99_ms --><!-- /telegraft -->\n";
     fs::write(&text, marker).unwrap();
     write_up(std::slice::from_ref(&stalled), &stalled, &text, false).unwrap();
-    assert!(fs::read_to_string(text).unwrap().contains("-->7.00<!--"));
+    assert!(fs::read_to_string(text).unwrap().contains("-->7.00†<!--"));
 }
 
 #[test]

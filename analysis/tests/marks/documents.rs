@@ -23,7 +23,7 @@ fn quote(flaw: Flaw, key: &str) -> (String, Vec<String>) {
 }
 
 #[test]
-fn a_write_up_gets_the_plain_number_and_its_author_the_reason() {
+fn a_write_up_gets_the_number_with_a_dagger_and_its_author_the_reason() {
     // These tables have the mark on the row's name, and in the row's remark.
     for (key, clean_key) in [
         (
@@ -37,15 +37,15 @@ fn a_write_up_gets_the_plain_number_and_its_author_the_reason() {
     ] {
         for flaw in [Flaw::Stall, Flaw::LostQuorum] {
             let (text, warnings) = quote(flaw, key);
-            assert!(!text.contains('⚠'), "{text}");
+            assert!(!text.contains('⚠') && text.contains("†<!--"), "{text}");
             let [warning] = warnings.as_slice() else {
                 panic!("{flaw:?}, {key}: {warnings:?}");
             };
             assert!(warning.contains(key), "{warning}");
             assert_eq!(warning.matches(flaw.reason()).count(), 1, "{warning}");
         }
-        let (_, warnings) = quote(Flaw::Stall, clean_key);
-        assert!(warnings.is_empty(), "{warnings:?}");
+        let (text, warnings) = quote(Flaw::Stall, clean_key);
+        assert!(warnings.is_empty() && !text.contains('†'), "{warnings:?}");
     }
 }
 

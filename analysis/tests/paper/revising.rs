@@ -18,35 +18,35 @@ use crate::{committed, data};
 type Files = BTreeMap<String, String>;
 
 /// A paper's directory beside its results.
-struct Project(tempfile::TempDir);
+pub(super) struct Project(tempfile::TempDir);
 
 impl Project {
-    fn new() -> Project {
+    pub(super) fn new() -> Project {
         let project = Project(tempfile::tempdir().unwrap());
         fs::create_dir(project.out()).unwrap();
         project
     }
 
-    fn root(&self) -> &Path {
+    pub(super) fn root(&self) -> &Path {
         self.0.path()
     }
 
-    fn out(&self) -> PathBuf {
+    pub(super) fn out(&self) -> PathBuf {
         self.root().join("paper")
     }
 
-    fn write(&self, file: &str, text: &str) {
+    pub(super) fn write(&self, file: &str, text: &str) {
         fs::write(self.out().join(file), text).unwrap();
     }
 
     /// Runs the command with these arguments, whose directories are below the root.
-    fn generate(&self, line: &str) -> (Files, Paper) {
+    pub(super) fn generate(&self, line: &str) -> (Files, Paper) {
         let words: Vec<PathBuf> = line.split(' ').map(|word| self.argument(word)).collect();
         let paper = write_paper_with(&Arguments::parse(&words).unwrap(), &[], &self.out()).unwrap();
         (generated(&self.out()), paper)
     }
 
-    fn argument(&self, word: &str) -> PathBuf {
+    pub(super) fn argument(&self, word: &str) -> PathBuf {
         let Some((name, list)) = word.split_once('=') else {
             return self.root().join(word);
         };
@@ -69,14 +69,14 @@ impl Project {
     }
 }
 
-fn set_clients(row: &mut RunRow, clients: usize) {
+pub(super) fn set_clients(row: &mut RunRow, clients: usize) {
     row.clients = clients;
     row.connections = clients;
     row.ok = 31 * clients as u64;
 }
 
 /// Its second configuration is the second of [`sizes`], with another throughput.
-fn clients(root: &Path, name: &str) -> PathBuf {
+pub(super) fn clients(root: &Path, name: &str) -> PathBuf {
     results(
         root,
         name,
@@ -84,7 +84,7 @@ fn clients(root: &Path, name: &str) -> PathBuf {
     )
 }
 
-fn crash(root: &Path, name: &str, workload: &'static str) -> PathBuf {
+pub(super) fn crash(root: &Path, name: &str, workload: &'static str) -> PathBuf {
     let path = results(root, name, &[|row| row.failover_ms = Some(150.0)]);
     telegraft_test_support::set_cells(&path.join("runs.csv"), "workload", workload, |row, _| {
         row > 1
@@ -140,7 +140,6 @@ fn an_experiments_files_depend_on_no_other_experiment() {
             "{name}: {:?}",
             own.keys()
         );
-        assert!(own.values().all(|text| !text.contains("\\ref{")), "{name}");
         alone.insert(name, (own, macros));
     }
     let config = ProptestConfig {
@@ -404,7 +403,7 @@ fn telegraft_beside_a_program_is_left_out_with_a_remedy_or_named_as_the_system()
     );
     let (files, paper) = project.generate("own delays=delays");
     assert!(!paper.left_out.concat().contains(&remedy));
-    assert!(files["experiment-delays.tex"].contains("RTT, for Telegraft}"));
+    assert!(files["experiment-delays.tex"].contains("RTT, for Telegraft (delays)}"));
     for file in ["delays/finding.tex", "abstract.tex", "conclusions.tex"] {
         assert!(files[file].contains("For Telegraft: "), "{}", files[file]);
     }
@@ -531,27 +530,6 @@ fn outdated_generated_files_are_removed_and_the_authors_stay() {
     let (mut after, _) = project.generate("sizes");
     assert!(after.remove("mine.pdf").is_some());
     assert!(after.keys().eq(before.keys()), "{:?}", after.keys());
-}
-
-#[test]
-fn a_macro_without_a_name_has_the_trials_of_the_first_experiment() {
-    let project = Project::new();
-    sizes(project.root(), "sizes");
-    delays(project.root(), "delays");
-    // 930 and 1,860 sends, and the reads of the fixture.
-    for (line, first) in [("sizes delays", "2750"), ("delays sizes", "5500")] {
-        let (files, _) = project.generate(line);
-        let suffix = "ThreeReplicasWriteHeavyThroughput";
-        assert_eq!(macro_value(&files, suffix), first);
-        assert_eq!(
-            macro_value(&files, &format!("ExperimentSizes{suffix}")),
-            "2750"
-        );
-        assert_eq!(
-            macro_value(&files, &format!("ExperimentDelays{suffix}")),
-            "5500"
-        );
-    }
 }
 
 #[test]

@@ -113,9 +113,8 @@ fn every_value_of_a_single_setting_is_compared_with_the_first() {
     assert_has(&text, &["1 → 3     0.500", "1 → 5     0.250"]);
     assert_eq!(text.matches("11,000").count(), 1, "{text}");
 
-    // A key without the values means the whole curve.
     let write_up = dir.path().join("write-up.md");
-    let marker = "a <!-- telegraft:value effects/replicas/ratio --><!-- /telegraft -->";
+    let marker = "a <!-- telegraft:value effects/replicas/1 → 5/ratio --><!-- /telegraft -->";
     fs::write(&write_up, marker).unwrap();
     let results = [dir.path().join("results")];
     telegraft_analysis::write_up::write_up(&results, &results[0], &write_up, false).unwrap();

@@ -6,7 +6,6 @@ mod selection;
 use std::fs;
 
 use telegraft_analysis::report::{self, Draft, Question};
-use telegraft_analysis::write_up::write_up;
 use telegraft_formats::results::RunRow;
 use telegraft_formats::systems::{Promise, Promises};
 use tempfile::TempDir;
@@ -77,43 +76,6 @@ fn a_swept_setting_comes_before_the_replicas() {
         assert!(!svg.contains('…'), "{svg}");
     }
     assert!(file(&dir, "plots/throughput-replicas.svg").contains(">8 clients<"));
-}
-
-#[test]
-fn names_without_the_swept_setting_mean_its_first_value() {
-    let (dir, _) = reported(3, &client_sweep(&[8, 1], &[3]));
-    let values = file(&dir, "tables/values.tex");
-    let value = |name: &str| {
-        let (_, rest) = values
-            .split_once(&format!("WriteHeavy{name}Throughput}}"))
-            .unwrap();
-        rest.lines().next().unwrap()
-    };
-    assert_eq!(value(""), value("EightClients"));
-    assert_ne!(value(""), value("OneClient"));
-
-    let write_up_path = dir.path().join("text.md");
-    let marker = |key: &str| format!("a <!-- telegraft:value {key} --><!-- /telegraft -->\n");
-    let keys = [
-        "summary/write-heavy/3/8/ops_per_s",
-        "summary/write-heavy/3/ops_per_s",
-        "throughput/write-heavy/all/telegraft x3/typical_per_s",
-    ];
-    fs::write(&write_up_path, keys.map(marker).concat()).unwrap();
-    let results = dir.path().join("results");
-    write_up(
-        std::slice::from_ref(&results),
-        &results,
-        &write_up_path,
-        false,
-    )
-    .unwrap();
-    let text = fs::read_to_string(write_up_path).unwrap();
-    let found: Vec<&str> = text
-        .lines()
-        .map(|line| line.split("-->").nth(1).unwrap())
-        .collect();
-    assert_eq!(found, [found[0]; 3]);
 }
 
 #[test]

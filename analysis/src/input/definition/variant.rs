@@ -120,6 +120,11 @@ impl Run {
                 || !has_faults(self) && !has_faults(other))
     }
 
+    /// Whether the variants of two runs have different durations.
+    pub(crate) fn has_other_duration(&self, other: &Run) -> bool {
+        self.variant.duration != other.variant.duration
+    }
+
     /// Whether a report compares two runs despite their trial lengths. It does so only if the
     /// results do not have the same comparison with equal lengths.
     pub(crate) fn is_compared_across_lengths(&self, other: &Run) -> bool {

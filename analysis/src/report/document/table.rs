@@ -41,8 +41,8 @@ pub(crate) struct Table {
     /// Limitations of the measurements. A report lists them in its findings and warnings, and a
     /// paper beside its answers.
     pub(crate) caveats: Vec<String>,
-    /// The indexes of the preferred rows when a write-up's key matches several. If none of them
-    /// matches, the first match is used.
+    /// The indexes of the main configurations' rows. In a built-in suite, they keep a write-up's key
+    /// that fits several rows.
     pub(crate) preferred_rows: Vec<usize>,
     /// The indexes of the rows with a fixed offered rate, whose interval says nothing about the
     /// system.

@@ -122,16 +122,6 @@ impl Outline {
     pub(crate) fn parts(&self) -> Vec<&Part> {
         in_order(&self.questions, &self.experiments)
     }
-
-    /// Returns for each part the indexes of its directories in `data`.
-    pub(crate) fn directories_in(&self, data: &Data) -> Vec<Vec<usize>> {
-        let indexes = |part: &Part| {
-            (0..data.sources.len())
-                .filter(|at| part.has(&data.sources[*at]))
-                .collect()
-        };
-        self.parts().into_iter().map(indexes).collect()
-    }
 }
 
 fn check_count(count: usize) -> Result<(), AnalysisError> {

@@ -37,6 +37,15 @@ pub(crate) struct Name {
 }
 
 impl Name {
+    /// Returns the readable name, or the id if that needs a start time to tell namesakes apart.
+    pub(crate) fn unique_readable(&self) -> &str {
+        if id(&self.readable) == self.id {
+            &self.readable
+        } else {
+            &self.id
+        }
+    }
+
     /// For example `ExperimentLinkDelay`.
     pub(crate) fn macro_prefix(&self) -> String {
         macro_prefix(&self.id)

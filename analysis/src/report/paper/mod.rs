@@ -34,12 +34,12 @@ use telegraft_formats::results::Percentile;
 
 use crate::input::arguments::Arguments;
 use crate::lists::{capitalized, present, text_if};
-use crate::report::outline::{Outline, Part, PartReport, main_system_context, names};
+use crate::report::outline::{EntryKind, Outline, Part, PartReport, main_system_context, names};
 use crate::report::output::table::latex::escape::escape;
-use crate::report::output::values;
+use crate::report::output::values::{self, Values};
 use crate::report::sections::finding::Form;
 use crate::report::sections::results::versions::Versions;
-use crate::report::sections::summary::{self, Summary};
+use crate::report::sections::summary;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::{AnalysisError, io_failure};
@@ -113,14 +113,14 @@ pub fn write_paper_with(
     };
     let author = AuthorFiles::find(out);
     let names = names::names(data, &outline.experiments, &author.written());
-    let experiments: Vec<_> = zip(&outline.experiments, zip(&names, &reports))
+    let mut experiments: Vec<_> = zip(&outline.experiments, zip(&names, &reports))
         .map(|(part, (name, report))| Experiment::new(part, name, report, &data.subject))
         .collect();
     let manuscript = Manuscript::read(&author, MAIN, &names);
     let mut sections = questions::sections(&results, &experiments);
     let ambiguous = assign_labels(&mut sections, &experiments);
 
-    let mut macros = numbers(&results, &outline, &experiments);
+    let mut macros = numbers(&all_systems, &outline, &mut experiments);
     macros += &macros::subject(results.whole);
     macros += &macros::sections(&sections, &experiments);
     macros += &macros::hypotheses(results.whole, &questions.context, &experiments);
@@ -168,7 +168,7 @@ pub fn write_paper_with(
 
 /// The results of a paper, in the selections that its sections need.
 struct Results<'r> {
-    /// Everything that was read. Only the comparisons of systems and the macros use it.
+    /// Everything that was read. Only the comparisons of systems use it.
     all_systems: &'r Context<'r>,
     /// The main system in all directories.
     whole: &'r Context<'r>,
@@ -197,25 +197,22 @@ fn assign_labels(sections: &mut [PaperSection], experiments: &[Experiment<'_>]) 
     ambiguous
 }
 
-/// Returns the macros for the numbers of all systems, and then those of each experiment.
-fn numbers(results: &Results<'_>, outline: &Outline, experiments: &[Experiment<'_>]) -> String {
-    let has_others = results.all_systems.data.of_others().next().is_some();
-    let context = if has_others {
-        results.all_systems
-    } else {
-        results.whole
-    };
-    let mut macros =
-        values::Macros::of_first_experiments(context, &outline.directories_in(context.data));
-    for experiment in experiments {
-        let context = &experiment.report.all_systems;
-        macros.add(
-            &experiment.name.macro_prefix(),
-            context,
-            &Summary::new(context),
-        );
+/// Returns the macros for the numbers of all systems.
+fn numbers(whole: &Context<'_>, outline: &Outline, experiments: &mut [Experiment<'_>]) -> String {
+    let mut experiments = experiments.iter_mut();
+    let mut all = Vec::new();
+    for entry in &outline.entries {
+        if entry.kind == EntryKind::Questions {
+            all.push(Values::new(&entry.context(), None, &[]));
+        } else if let Some(experiment) = experiments.next() {
+            let report = experiment.report;
+            all.push(match entry.kind {
+                EntryKind::Comparison => experiment.list_values(&entry.context()),
+                _ => experiment.list_values(&report.all_systems),
+            });
+        }
     }
-    macros.into_file()
+    values::file(whole, &all)
 }
 
 fn texts_and_plots(

@@ -62,7 +62,15 @@ mod tests {
 
     use crate::input::data::Data;
     use crate::plots::Colour::{Hue, Null};
-    use crate::report::document;
+    use crate::report::document::Document;
+    use crate::report::sections::compose::compose;
+    use crate::report::sections::summary::Summary;
+    use crate::report::wording::context::Context;
+
+    fn document(data: &Data) -> Document {
+        let context = Context::new(data);
+        compose(&context, &Summary::new(&context))
+    }
 
     /// Returns the class of the legend's symbol before `label`, or before its p50 line.
     fn class<'a>(svg: &'a str, label: &str) -> Option<&'a str> {

@@ -90,7 +90,6 @@ impl<'a> Context<'a> {
             if !context.groups[at].is_stress() {
                 let missing = context.missing_in_label(&context.groups[at]);
                 context.groups[at].label.insert_str(0, &missing);
-                context.groups[at].macro_label.insert_str(0, &missing);
             }
         }
         context

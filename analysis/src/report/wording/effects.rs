@@ -339,11 +339,7 @@ pub(crate) fn table_after(fixed: &[Comparison], shown: &[Comparison]) -> Table {
     let added = judge(shown).into_iter();
     judged.extend(added.filter(|(row, _)| !fixed_keys.contains(&row.key())));
     let mut table = tabulate(&judged);
-    // A write-up's key that names only the setting means the effect along the whole curve.
     for (at, (row, _)) in judged.iter().enumerate() {
-        if !row.is_intermediate {
-            table.preferred_rows.push(at);
-        }
         if !shown_keys.contains(&row.key()) {
             table.data_only_rows.push(at);
         }

@@ -13,6 +13,7 @@
 //! | `consistency_verdict.rs` | the verdict on consistency |
 //! | `minor_flaws.rs` | the warnings on invalid runs that the results include |
 //! | `effects.rs` | the table of a sweep's effects |
+//! | `precedence.rs` | who keeps a macro or a key that fits several values |
 //! | `outages.rs` | outages |
 //! | `slo_misses.rs` | missed SLOs in words |
 //! | `colours.rs` | colours of plots |
@@ -34,6 +35,7 @@ pub(crate) mod minor_flaws;
 pub(crate) mod notes;
 pub(crate) mod outages;
 pub(crate) mod phrases;
+pub(crate) mod precedence;
 pub(crate) mod searches;
 pub(crate) mod site;
 pub(crate) mod slo_misses;

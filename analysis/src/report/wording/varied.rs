@@ -194,7 +194,7 @@ fn curves(groups: &[Group<'_>], compared: &[usize], setting: Setting) -> Vec<Vec
 }
 
 /// Reorders the groups that differ only in their fault or variant, so that they follow the order of
-/// their directories. ⚠ They have the same macro name and write-up key, which the first one gets.
+/// their directories.
 pub(crate) fn first_directory_first<'c, 'a>(mut groups: Vec<&'c Group<'a>>) -> Vec<&'c Group<'a>> {
     let derived = [Setting::Fault, Setting::Variant];
     let namesakes = grouped_by_key_and_fit(

@@ -1,8 +1,11 @@
 //! Refreshes write-ups from a small document.
 
+use std::path::Path;
+
 use super::*;
 use crate::number::Number;
 use crate::report::document::{Cell, Column, Document, Figure, Section, Table, Text};
+use crate::report::quotable::Quotable;
 use crate::write_up::content::content;
 
 fn document() -> Document {
@@ -61,7 +64,15 @@ fn refreshed(source: &str) -> Result<String, Vec<LineError>> {
     refresh(source, |request| {
         let plots = request.from.unwrap_or("plots");
         let mut link = |figure: &Figure| Ok(format!("{plots}/{}.svg", figure.name));
-        content(&document(), request.kind, request.name, &mut link).map(|content| content.markdown)
+        let report = Quotable::new(document());
+        content(
+            &report,
+            request.kind,
+            request.name,
+            Path::new(""),
+            &mut link,
+        )
+        .map(|content| content.markdown)
     })
 }
 
@@ -79,7 +90,7 @@ fn only_the_content_of_markers_changes() {
         <!--telegraft:findings latency-->\n\n<!-- /telegraft -->\n\
         p99 is <!-- telegraft:value latency/chat/telegraft x3/p99_ms -->1<!-- /telegraft --> ms \
         <!-- telegraft:value latency/chat/telegraft ×3/p99_95_ms --><!-- /telegraft -->, \
-        <!-- telegraft:value latency/chat/p99_ms -->\nx\n<!-- /telegraft -->\n\ttail";
+        <!-- telegraft:value latency/chat/null/p99_ms -->\nx\n<!-- /telegraft -->\n\ttail";
     let expected = "# A  \n\n<!-- telegraft:table latency -->\n\n**Response time.** *How* long.\n\n\
         | workload | system | p99 (ms) | 95 % (ms) | trials |\n\
         | --- | --- | ---: | ---: | --- |\n\
@@ -89,9 +100,9 @@ fn only_the_content_of_markers_changes() {
         <!-- a comment -->\n<!-- telegraft:figure nines -->\n\n\
         ![A \\[curve\\]](plots/nines.svg)\n\n*Nines.* Up.\n\n<!-- /telegraft -->\n\
         <!--telegraft:findings latency-->\n\n- It is `fast`.\n- Or \\*not\\*.\n\n<!-- /telegraft -->\n\
-        p99 is <!-- telegraft:value latency/chat/telegraft x3/p99_ms -->1,230<!-- /telegraft --> ms \
-        <!-- telegraft:value latency/chat/telegraft ×3/p99_95_ms -->\\[1,110, 1,360\\]<!-- /telegraft -->, \
-        <!-- telegraft:value latency/chat/p99_ms -->1.00<!-- /telegraft -->\n\ttail";
+        p99 is <!-- telegraft:value latency/chat/telegraft x3/p99_ms -->1,230†<!-- /telegraft --> ms \
+        <!-- telegraft:value latency/chat/telegraft ×3/p99_95_ms -->\\[1,110, 1,360\\]†<!-- /telegraft -->, \
+        <!-- telegraft:value latency/chat/null/p99_ms -->1.00<!-- /telegraft -->\n\ttail";
     let text = refreshed(source).expect("every marker is good");
     assert_eq!(text, expected);
     assert_eq!(refreshed(&text).as_deref(), Ok(expected), "the second time");
@@ -218,9 +229,16 @@ fn a_label_with_a_warning_sign_has_a_key_with_and_without_it() {
     table.row(vec![Cell::text("⚠ old"), Cell::number(Some(123.0))]);
     let mut document = document();
     document.sections[0].table(table);
+    let report = Quotable::new(document);
     for key in ["t/old/n", "t/⚠ old/n"] {
         let kind = crate::write_up::markers::MarkerKind::Value;
-        let value = content(&document, kind, key, &mut |_| Ok(String::new()));
+        let value = content(
+            &report,
+            kind,
+            key,
+            Path::new(""),
+            &mut |_| Ok(String::new()),
+        );
         assert_eq!(value.unwrap().markdown, "123", "{key}");
     }
 }

@@ -11,8 +11,9 @@ use crate::lists::{capitalized, distinct, listed, text_if, uncapitalized};
 use crate::report::document::Text;
 use crate::report::outline::names::Name;
 use crate::report::output::table::latex::escape::escape;
+use crate::report::output::values::Values;
 use crate::report::paper::author::Role;
-use crate::report::paper::floats::{Kind, caveats_paragraph, figure_float};
+use crate::report::paper::floats::{Kind, caveats_paragraph, figure_float, table_float};
 use crate::report::paper::generated::GeneratedFile;
 use crate::report::paper::latex::{GENERATED, paragraph};
 use crate::report::paper::method::directories_sentence;
@@ -38,13 +39,15 @@ pub(in crate::report::paper) fn placeholder(id: &str) -> GeneratedFile {
 pub(in crate::report::paper) struct Experiment<'r> {
     pub(in crate::report::paper) name: &'r Name,
     pub(in crate::report::paper) report: &'r PartReport<'r>,
-    pub(in crate::report::paper) heading: String,
+    heading: String,
     pieces: Pieces,
     /// Whether the author chose its name.
     is_named: bool,
     /// The system that was measured, unless it is the paper's main system.
     other_system: Option<&'r str>,
     findings: Vec<Finding>,
+    /// The comments that list the macros of the findings' numbers.
+    quoted_macros: String,
 }
 
 impl<'r> Experiment<'r> {
@@ -59,19 +62,34 @@ impl<'r> Experiment<'r> {
             Subject::Telegraft => Some("Telegraft"),
             subject => Some(subject.name()),
         };
-        let heading = description::heading(&report.context);
+        let system = other_system.map_or(String::new(), |system| format!(", for {system}"));
+        // The name makes the heading unique, whatever the other experiments are.
+        let heading = format!(
+            "{}{system} ({})",
+            description::heading(&report.context),
+            name.unique_readable()
+        );
         Experiment {
             name,
             report,
-            heading: match other_system {
-                Some(system) => format!("{heading}, for {system}"),
-                None => heading,
-            },
+            heading,
             pieces: Pieces::new(report),
             is_named: part.name.is_some(),
             other_system,
             findings: finding::findings(&report.context),
+            quoted_macros: String::new(),
         }
+    }
+
+    /// Returns its values in a `context` that may also have other systems. The file of its finding
+    /// then lists their macros.
+    pub(in crate::report::paper) fn list_values<'d>(
+        &mut self,
+        context: &Context<'d>,
+    ) -> Values<'d> {
+        let values = Values::new(context, Some(self.name.macro_prefix()), &self.findings);
+        self.quoted_macros = values.quoted_macros();
+        values
     }
 
     pub(in crate::report::paper) fn context(&self) -> &Context<'_> {
@@ -194,7 +212,7 @@ impl<'r> Experiment<'r> {
             ),
             (
                 "finding".to_owned(),
-                paragraph(&Text::plain(self.findings_in(Form::Full, &[]))),
+                paragraph(&Text::plain(self.findings_in(Form::Full, &[]))) + &self.quoted_macros,
             ),
             ("caveats".to_owned(), caveats_paragraph(&caveats)),
         ];
@@ -273,7 +291,8 @@ impl<'r> Experiment<'r> {
             }
             Float::Table(table) => {
                 let mut table = table.as_ref().clone();
-                // A table may float away from its subsection.
+                let subject = table.title().to_owned();
+                // Several experiments have tables with the same title.
                 table.own_title = Some(format!(
                     "{} (experiment “{}”)",
                     table.title(),
@@ -281,7 +300,7 @@ impl<'r> Experiment<'r> {
                 ));
                 table.name = self.label(piece);
                 table.caveats.retain(|caveat| !stated.contains(caveat));
-                caveats_paragraph(&table.caveats) + &table.latex_on_wide_page()
+                caveats_paragraph(&table.caveats) + &table_float(&table, &subject)
             }
         }
     }

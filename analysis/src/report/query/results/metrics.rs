@@ -11,7 +11,7 @@ use crate::groups::metric::{Metric, PooledValue, Replicas, parse_percentile};
 use crate::groups::search::{Capacity, SearchCaveat};
 use crate::groups::withheld::Withheld;
 use crate::input::data::Source;
-use crate::input::op::Op;
+use crate::input::op::{ALL, Op};
 use crate::input::run::PER_MILLE;
 use crate::lists::present;
 use crate::report::query::dataset::{Flag, MetricInfo, MetricKind, Reading, same_name};
@@ -213,6 +213,19 @@ impl<'a> Entry<'a> {
             flags,
         })
     }
+}
+
+/// Returns why tables mark a metric of a configuration. A bound shows in the value itself.
+pub(crate) fn mark_reasons(group: &Group<'_>, metric: Metric) -> Vec<String> {
+    let entry = Entry {
+        group: GroupRef::Reported(group),
+        op: ALL,
+        replicas: Replicas::All,
+        search: None,
+    };
+    let mut flags = entry.read_runs(metric).unwrap_or_default().flags;
+    flags.retain(|flag| !matches!(flag, Flag::BeyondTimeout | Flag::LowerBound));
+    flags.iter().map(Flag::to_string).collect()
 }
 
 /// Whether a configuration that lacks a metric keeps its row, with a dash, even if it has none of

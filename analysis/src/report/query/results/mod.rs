@@ -8,6 +8,7 @@ mod metrics;
 pub(crate) use annotations::Review;
 use entry::Entry;
 pub(crate) use entry::Split;
+pub(crate) use metrics::mark_reasons;
 use telegraft_formats::settings::Setting;
 
 use super::Filter;

@@ -16,6 +16,26 @@ pub(crate) struct Marks {
     /// Names the invalid runs of the configurations that lack many trials.
     pub(crate) excluded_runs: Option<String>,
     pub(crate) shown: Shown,
+    pub(crate) quoted: Quoted,
+}
+
+/// The configurations and the metrics that a text quotes.
+#[derive(Default)]
+pub(crate) struct Quoted {
+    /// The name of a run of each configuration.
+    runs: Vec<String>,
+    pub(crate) metrics: Vec<Metric>,
+}
+
+impl Quoted {
+    /// Returns the configurations. A finding on a setting compares the first two.
+    pub(crate) fn groups_in<'c, 'a>(&self, context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+        let group = |name: &String| {
+            let mut groups = context.groups.iter();
+            groups.find(|group| group.runs.iter().any(|run| run.name == *name))
+        };
+        self.runs.iter().filter_map(group).collect()
+    }
 }
 
 impl Marks {
@@ -32,6 +52,13 @@ impl Marks {
             doubts,
             excluded_runs: excluded_runs_note(&incomplete).map(|note| note.unmarked().content()),
             shown: notes::shown(metrics, quoted),
+            quoted: Quoted {
+                runs: quoted
+                    .iter()
+                    .map(|group| group.runs[0].name.clone())
+                    .collect(),
+                metrics: metrics.to_vec(),
+            },
         }
     }
 

@@ -49,6 +49,7 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, '
                 let differs = |column: &&usize| group.settings[**column] != base.settings[**column];
                 varying.iter().filter(differs).count() == count
                     && differ_only_in_settings(group, base, &may_differ)
+                    && !weigh_faults_differently(group, base)
             };
             let earlier = &same_workload[..at];
             let nearest = (1..=MAX_CHANGES)
@@ -62,6 +63,11 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, '
         }
     }
     pairs
+}
+
+/// An outage weighs more in a shorter run, so such configurations get no ratio.
+fn weigh_faults_differently(one: &Group<'_>, other: &Group<'_>) -> bool {
+    (one.has_faults() || other.has_faults()) && one.runs[0].has_other_duration(other.runs[0])
 }
 
 /// Whether a difference in this aspect is a change of its own. The number of connections follows

@@ -414,12 +414,15 @@ impl<'c, 'a> Versions<'c, 'a> {
     }
 
     /// Returns the results of the first load, with their names in `values.tex`.
-    pub(crate) fn values(&self) -> Vec<(String, Cell)> {
+    pub(crate) fn values(&self) -> Vec<(String, Cell, [&Group<'a>; 2], Metric)> {
+        let pair = &self.pairs[0];
         let mut values = Vec::new();
         for measure in METRICS {
             let names = ["Before", "After", "Ratio", "RatioInterval"]
                 .map(|suffix| format!("Versions{}{suffix}", measure.macro_name));
-            values.extend(names.into_iter().zip(self.pairs[0].cells(measure.metric)));
+            for (name, cell) in names.into_iter().zip(pair.cells(measure.metric)) {
+                values.push((name, cell, pair.all_trials, measure.metric));
+            }
         }
         values
     }

@@ -9,7 +9,6 @@ use crate::groups::differences::{changed, differ_only_in_settings};
 use crate::groups::distortion::Distortion;
 use crate::groups::faults::any_lifted_during_outage;
 use crate::groups::group::{Group, ceiling, pooled};
-use crate::groups::id;
 use crate::groups::metric::Metric;
 use crate::input::op::delivery;
 use crate::input::run::{P50, P99};
@@ -192,9 +191,6 @@ pub(crate) struct RowSetting {
     /// The name and the value: `8 clients`.
     #[serde(skip)]
     pub(crate) phrase: String,
-    /// The name and the value as spelled in LaTeX macro names.
-    #[serde(skip)]
-    pub(crate) id: String,
     /// Whether a label must name the value, because readers would not assume it.
     #[serde(skip)]
     pub(crate) is_named: bool,
@@ -281,7 +277,6 @@ fn row_setting(context: &Context<'_>, group: &Group<'_>, setting: Setting) -> Ro
         value: label.or_else(|| stored_value.clone()),
         stored_value,
         phrase: setting.phrase(group.config()),
-        id: id::in_macro(setting, group.config()),
         is_named: context.settings_to_name(group).contains(&setting),
     }
 }

@@ -10,7 +10,7 @@
 
 pub(crate) mod effects;
 pub(crate) mod grid;
-mod saturation;
+pub(crate) mod saturation;
 pub(crate) mod step;
 
 use std::path::Path;

@@ -37,13 +37,6 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     for curve in &curves {
         let saturation = Saturation::find(curve);
         let row = curve[0].config();
-        let rate = |per_s: Option<f64>| {
-            let cell = per_s.map_or(Cell::Unknown, |per_s| Cell::Number(rate_like(row, per_s)));
-            cell.with_doubts(doubts(curve, |group| {
-                group.config().target_rate_per_s == per_s
-            }))
-        };
-        let is_peak = |group: &Group<'_>| achieved_per_s(group) == saturation.peak_per_s;
         let name = match label(context, curve, Some(Setting::Rate)) {
             name if name.is_empty() => curve[0].config().workload.clone(),
             name => name,
@@ -53,18 +46,31 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 "No valid run at {rates} ops/s ({name}), so the sustained rate may be higher."
             )));
         }
-        table.row(vec![
-            Cell::text(name),
-            rate(saturation.sustained_per_s),
-            rate(saturation.overloaded_per_s),
-            Cell::number(saturation.peak_per_s).with_doubts(doubts(curve, is_peak)),
-        ]);
+        let [sustained, overloaded, peak] = cells(curve, &saturation);
+        table.row(vec![Cell::text(name), sustained, overloaded, peak]);
         if saturation.overloaded_per_s.is_none() {
             table.notes = vec![Text::plain(UNSATURATED)];
         }
     }
     table.notes.extend(gaps);
     table
+}
+
+/// Returns the highest sustained rate, the first overloaded one, and the peak throughput.
+pub(crate) fn cells(curve: &[&Group<'_>], saturation: &Saturation) -> [Cell; 3] {
+    let row = curve[0].config();
+    let rate = |per_s: Option<f64>| {
+        let cell = per_s.map_or(Cell::Unknown, |per_s| Cell::Number(rate_like(row, per_s)));
+        cell.with_doubts(doubts(curve, |group| {
+            group.config().target_rate_per_s == per_s
+        }))
+    };
+    let is_peak = |group: &Group<'_>| achieved_per_s(group) == saturation.peak_per_s;
+    [
+        rate(saturation.sustained_per_s),
+        rate(saturation.overloaded_per_s),
+        Cell::number(saturation.peak_per_s).with_doubts(doubts(curve, is_peak)),
+    ]
 }
 
 /// Returns the doubts on the point that a cell comes from. An overload is what the table measures.

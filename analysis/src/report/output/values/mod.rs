@@ -1,0 +1,194 @@
+//! Writes the numbers of a report as LaTeX macros, such as `\ThreeReplicasWriteHeavyThroughput`.
+//!
+//! ⚠ A macro that fits several values gives a LaTeX error, which lists the macros that fit one. So no
+//! macro changes its meaning if results are added or reordered.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `quantities.rs` | the values, which end the names |
+//! | `names.rs` | the names of a configuration, which begin them |
+//! | `scope.rs` | the values that each macro fits |
+//! | `spelling.rs` | words and numbers as letters |
+//! | `preamble.tex` | the commands for the mark and for the error |
+
+mod names;
+mod quantities;
+mod scope;
+mod spelling;
+
+use std::collections::HashSet;
+use std::fmt::Write as _;
+
+use names::Varying;
+use quantities::Block;
+use scope::{Scope, ValueId};
+pub(crate) use spelling::camel_case;
+use telegraft_formats::results::RunLine;
+
+use crate::lists::text_if;
+use crate::report::document::Cell;
+use crate::report::document::text::one_line;
+use crate::report::sections::finding::Finding;
+use crate::report::wording::context::Context;
+
+const PREAMBLE: &str = include_str!("preamble.tex");
+
+/// The most macros that an error lists.
+const MAX_LISTED: usize = 12;
+
+/// The values of one experiment, or those that answer the questions.
+pub(crate) struct Values<'a> {
+    /// Begins a second set of its macros, which depends on no other experiment.
+    prefix: Option<String>,
+    blocks: Vec<Block<'a>>,
+    /// Only the macros with the prefix have these. The others cover all results.
+    totals: Vec<Block<'a>>,
+    summary_rows: Vec<&'a RunLine>,
+}
+
+impl<'a> Values<'a> {
+    pub(crate) fn new(context: &Context<'a>, prefix: Option<String>, findings: &[Finding]) -> Self {
+        Values {
+            blocks: quantities::blocks(context, findings),
+            totals: match prefix {
+                Some(_) => quantities::totals(context).into(),
+                None => Vec::new(),
+            },
+            summary_rows: quantities::summary_rows(context),
+            prefix,
+        }
+    }
+
+    fn scope(&self) -> Scope<'_> {
+        Scope::new(self.blocks.iter().chain(&self.totals).collect(), None)
+    }
+
+    /// Returns LaTeX comments with the macro of each number that the findings state.
+    pub(crate) fn quoted_macros(&self) -> String {
+        let scope = self.scope();
+        let prefix = self.prefix.as_deref().unwrap_or_default();
+        let mut comments = String::new();
+        for id in scope.ids() {
+            let value = scope.value(id);
+            if value.is_quoted
+                && value.cell != Cell::Unknown
+                && let Some(name) = scope.best_macro(id)
+            {
+                let shown = value.cell.shown();
+                let mark = text_if(!value.reasons.is_empty(), "†");
+                let _ = writeln!(comments, "% \\{prefix}{name}{{}} is {shown}{mark}");
+            }
+        }
+        comments
+    }
+}
+
+/// Returns the content of `values.tex`; empty if there are no numbers. `whole` has all results.
+pub(crate) fn file(whole: &Context<'_>, experiments: &[Values<'_>]) -> String {
+    let mut writer = Writer::default();
+    // For each block of all experiments, the prefixed macro of each of its values.
+    let mut prefixed: Vec<Vec<Option<String>>> = Vec::new();
+    for experiment in experiments {
+        let Some(prefix) = &experiment.prefix else {
+            prefixed.extend(experiment.blocks.iter().map(|_| Vec::new()));
+            continue;
+        };
+        let scope = experiment.scope();
+        let best = |id| Some(format!("{prefix}{}", scope.best_macro(id)?));
+        writer.write(&scope, prefix, best);
+        for (at, block) in experiment.blocks.iter().enumerate() {
+            prefixed.push((0..block.values.len()).map(|nth| best((at, nth))).collect());
+        }
+    }
+
+    let totals = quantities::totals(whole);
+    let blocks = experiments.iter().flat_map(|experiment| &experiment.blocks);
+    let rows = experiments.iter().flat_map(|one| &one.summary_rows);
+    let varying = (experiments.len() > 1).then(|| Varying::among(rows.copied()));
+    let scope = Scope::new(blocks.chain(&totals).collect(), varying.as_ref());
+    writer.write(&scope, "", |id: ValueId| {
+        let own = prefixed.get(id.0).and_then(|block| block.get(id.1));
+        own.cloned().unwrap_or_else(|| scope.best_macro(id))
+    });
+
+    let errors = text_if(
+        !writer.errors.is_empty(),
+        "\n% These names fit several values, so LaTeX reports their use as an error.\n",
+    );
+    text_if(
+        !writer.definitions.is_empty() || !writer.errors.is_empty(),
+        [PREAMBLE, &writer.definitions, &errors, &writer.errors].concat(),
+    )
+}
+
+#[derive(Default)]
+struct Writer {
+    definitions: String,
+    errors: String,
+    /// TeX allows only one definition of each.
+    names: HashSet<String>,
+}
+
+impl Writer {
+    /// Appends the macros of a scope. `best` returns the macro that an error recommends for a value.
+    fn write(&mut self, scope: &Scope<'_>, prefix: &str, best: impl Fn(ValueId) -> Option<String>) {
+        for (at, block) in scope.blocks.iter().enumerate() {
+            let mut names = scope.usual_macros(at);
+            let recommended = (0..block.values.len()).filter_map(|nth| {
+                let name = scope.best_macro((at, nth))?;
+                (best((at, nth))? == format!("{prefix}{name}")).then_some(name)
+            });
+            names.extend(recommended);
+            let mut definitions = String::new();
+            for name in names {
+                let fits = scope.fits(&name);
+                // A built-in suite has the name, and its own block defines it.
+                if matches!(fits, [(other, _)] if *other != at) {
+                    continue;
+                }
+                let name = format!("{prefix}{name}");
+                let mut known = fits.iter().copied();
+                let is_known = |id: &ValueId| scope.value(*id).cell != Cell::Unknown;
+                if self.names.contains(&name) || !known.any(|id| is_known(&id)) {
+                    continue;
+                }
+                if let [only] = fits {
+                    definitions += &definition(&name, scope.value(*only));
+                } else {
+                    let known = fits.iter().copied().filter(is_known);
+                    self.errors += &error(&name, &known.filter_map(&best).collect::<Vec<_>>());
+                }
+                self.names.insert(name);
+            }
+            if !definitions.is_empty() {
+                let title = one_line(&block.title);
+                let _ = write!(self.definitions, "\n% {title}\n{definitions}");
+            }
+        }
+    }
+}
+
+fn definition(name: &str, value: &quantities::Value) -> String {
+    let number = value.cell.latex();
+    match &value.reasons[..] {
+        [] => format!("\\newcommand{{\\{name}}}{{{number}}}\n"),
+        reasons => format!(
+            "\\newcommand{{\\{name}}}{{{number}\\TelegraftMark}} % {}\n",
+            reasons.join("; ")
+        ),
+    }
+}
+
+fn error(name: &str, alternatives: &[String]) -> String {
+    let listed = alternatives.iter().take(MAX_LISTED);
+    let mut list: String = listed.map(|name| format!("\\do\\{name}")).collect();
+    match alternatives.len() {
+        0 => list += "\\MessageBreak none, so rename a workload or a directory",
+        count if count > MAX_LISTED => {
+            let more = count - MAX_LISTED;
+            let _ = write!(list, "\\MessageBreak and {more} more in values.tex");
+        }
+        _ => {}
+    }
+    format!("\\TelegraftAmbiguous{{\\{name}}}{{{list}}}\n")
+}

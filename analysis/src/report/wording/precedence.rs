@@ -1,0 +1,70 @@
+//! Decides who keeps a macro or a write-up key that fits several values.
+//!
+//! ⚠ Such a name is an error, unless a built-in suite has it. The manual and users' texts quote
+//! these suites by short names, which no added experiment may take away.
+
+use telegraft_formats::settings::Setting;
+
+use super::context::Context;
+use crate::groups::group::Group;
+
+/// The highest one keeps a name, if only one value has it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Precedence {
+    #[default]
+    None,
+    BuiltInSuite,
+    Exam,
+}
+
+impl Precedence {
+    pub(crate) fn of_group(context: &Context<'_>, group: &Group<'_>) -> Precedence {
+        match suite_directory(context, group) {
+            None => Precedence::None,
+            Some(directory) if context.data.has_exam(directory) => Precedence::Exam,
+            Some(_) => Precedence::BuiltInSuite,
+        }
+    }
+
+    pub(crate) fn of_results(context: &Context<'_>) -> Precedence {
+        let groups = context.groups.iter();
+        let all = groups.map(|group| Precedence::of_group(context, group));
+        all.max().unwrap_or_default()
+    }
+}
+
+/// Returns the directory of a built-in suite that measured the group. A sweep over such a suite is
+/// the user's own experiment.
+fn suite_directory(context: &Context<'_>, group: &Group<'_>) -> Option<usize> {
+    if context.is_sweep() {
+        return None;
+    }
+    let mut runs = group.runs.iter();
+    let run = runs.find(|run| context.data.built_in_suite_of(run).is_some())?;
+    Some(run.source)
+}
+
+/// Whether a built-in suite varies its other configurations of this workload and cluster around the
+/// group. Unlike [`Context::main_groups`], this does not depend on the order of the directories.
+pub(crate) fn is_main_of_suite(context: &Context<'_>, group: &Group<'_>) -> bool {
+    let Some(directory) = suite_directory(context, group) else {
+        return false;
+    };
+    let mut suite = context
+        .select(|other| !other.is_stress() && other.runs.iter().any(|run| run.source == directory));
+    if suite.iter().any(|other| !context.has_own_section(other)) {
+        suite.retain(|other| !context.has_own_section(other));
+    }
+    let row = group.config();
+    suite.retain(|other| {
+        let other = other.config();
+        other.workload == row.workload
+            && other.system == row.system
+            && other.replicas == row.replicas
+    });
+    let has_changed_setting = |other: &&Group<'_>| {
+        Setting::except_system_and_replicas()
+            .any(|setting| setting.is_added() && setting.differs_from_default(other.config()))
+    };
+    suite.into_iter().min_by_key(has_changed_setting) == Some(group)
+}

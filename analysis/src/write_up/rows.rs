@@ -1,0 +1,90 @@
+//! Finds the rows of a table that a key fits.
+
+use crate::report::document::{Cell, ColumnKind, Table};
+use crate::report::wording::precedence::Precedence;
+
+/// The keys of a table's rows.
+pub(super) struct RowKeys {
+    pub(super) keys: Vec<String>,
+    /// The rows of the main configurations, if the table is that of a built-in suite.
+    main_rows: Option<Vec<usize>>,
+}
+
+impl RowKeys {
+    pub(super) fn new(table: &Table, precedence: Precedence) -> Self {
+        RowKeys {
+            keys: table.rows.iter().map(|row| row_key(table, row)).collect(),
+            main_rows: (precedence != Precedence::None).then(|| table.preferred_rows.clone()),
+        }
+    }
+
+    /// Returns the indexes of the rows that fit `wanted` by the strictest rule that any row meets.
+    pub(super) fn find(&self, wanted: &str) -> Vec<usize> {
+        let wanted = &normalized(wanted);
+        let mut found = self.matching(wanted, begins_with);
+        if found.is_empty() {
+            found = self.matching(wanted, matches_with_extra_settings);
+        }
+        let (Some(main_rows), Some(&first)) = (&self.main_rows, found.first()) else {
+            return found;
+        };
+        // A setting that the key omits has the value of the suite's own configuration, which is first.
+        let named_cells = |at: usize| self.keys[at].split('/').take(wanted.split('/').count());
+        let clusters = |at: usize| named_cells(at).map(|cell| cell.split(", ").next());
+        found.retain(|at| {
+            named_cells(*at).eq(named_cells(first)) || clusters(*at).ne(clusters(first))
+        });
+        if found.iter().any(|at| main_rows.contains(at)) {
+            found.retain(|at| main_rows.contains(at));
+        }
+        found
+    }
+
+    fn matching(&self, wanted: &str, matches: impl Fn(&str, &str) -> bool) -> Vec<usize> {
+        let fits = |index: &usize| matches(&normalized(&self.keys[*index]), wanted);
+        (0..self.keys.len()).filter(fits).collect()
+    }
+
+    /// Returns the fewest cells that fit only this row; `None` if another row has the same key.
+    pub(super) fn shortest(&self, index: usize) -> Option<&str> {
+        let key = &self.keys[index];
+        let ends = key.match_indices('/').map(|(end, _)| end);
+        let mut beginnings = ends.chain([key.len()]).map(|end| &key[..end]);
+        beginnings.find(|beginning| self.find(beginning) == [index])
+    }
+}
+
+/// Whether a row's key begins with the wanted cells.
+fn begins_with(key: &str, wanted: &str) -> bool {
+    let rest = key.strip_prefix(wanted);
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// Like [`begins_with`], but each cell of the key may list further comma-separated settings.
+fn matches_with_extra_settings(key: &str, wanted: &str) -> bool {
+    let mut cells = key.split('/');
+    wanted.split('/').all(|wanted_cell| {
+        cells
+            .next()
+            .is_some_and(|cell| has_all_settings(cell, wanted_cell))
+    })
+}
+
+fn has_all_settings(cell: &str, wanted_cell: &str) -> bool {
+    wanted_cell
+        .split(", ")
+        .all(|wanted| cell.split(", ").any(|setting| setting == wanted))
+}
+
+/// Returns the text cells before the first number, without marks.
+fn row_key(table: &Table, row: &[Cell]) -> String {
+    let cells = table.columns.iter().zip(row);
+    let text = cells.take_while(|(column, _)| column.kind == ColumnKind::Text);
+    let cells = text.map(|(_, cell)| cell.unmarked().shown().trim().to_owned());
+    cells.collect::<Vec<String>>().join("/")
+}
+
+/// Returns `key` with `x` instead of `×`, which is hard to type.
+fn normalized(key: &str) -> String {
+    key.trim().replace('×', "x")
+}

@@ -1,0 +1,279 @@
+//! A macro or a write-up key has one meaning, and a quoted value keeps its mark.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+
+use proptest::prelude::*;
+use proptest::sample::subsequence;
+use telegraft_analysis::report::{Arguments, draft_of};
+use telegraft_analysis::write_up::write_up_with;
+
+use super::experiments::{Edit, delays, plain, results, set_size, sizes};
+use super::revising::{Project, clients, crash, set_clients};
+use crate::{committed, data};
+
+#[derive(Clone, Debug, PartialEq)]
+enum Macro {
+    /// Its definition.
+    Value(String),
+    /// The macros that its error lists.
+    Error(Vec<String>),
+}
+
+type Macros = BTreeMap<String, Macro>;
+
+fn parse(file: &str) -> Macros {
+    let mut macros = Macros::new();
+    for line in file.lines() {
+        let Some((command, rest)) = line.split_once("{\\") else {
+            continue;
+        };
+        let Some((name, body)) = rest.split_once("}{") else {
+            continue;
+        };
+        let (body, _) = body.rsplit_once('}').unwrap();
+        let meaning = match command {
+            "\\newcommand" if !body.is_empty() => Macro::Value(body.to_owned()),
+            "\\TelegraftAmbiguous" => {
+                Macro::Error(body.split("\\do\\").skip(1).map(str::to_owned).collect())
+            }
+            _ => continue,
+        };
+        assert!(macros.insert(name.to_owned(), meaning).is_none(), "{name}");
+    }
+    macros
+}
+
+fn number(digits: &str) -> Macro {
+    Macro::Value(format!("\\num{{{digits}}}"))
+}
+
+impl Project {
+    fn macros(&self, line: &str) -> Macros {
+        parse(&self.generate(line).0["values.tex"])
+    }
+
+    /// Returns the value of a key in a write-up, or the error. After an error, the text is unchanged.
+    fn quote(&self, line: &str, key: &str) -> Result<String, String> {
+        let words: Vec<PathBuf> = line.split(' ').map(|word| self.argument(word)).collect();
+        let file = self.root().join("text.md");
+        let start = format!("a <!-- telegraft:value {key} -->");
+        let end = "<!-- /telegraft -->";
+        fs::write(&file, format!("{start}?{end}")).unwrap();
+        let outcome = write_up_with(&words, &[], self.root(), &file, false);
+        let text = fs::read_to_string(file).unwrap();
+        let value = text.replace(&start, "").replace(end, "");
+        match outcome {
+            Ok(_) => Ok(value),
+            Err(error) => {
+                assert_eq!(value, "?");
+                Err(error.to_string())
+            }
+        }
+    }
+
+    /// Returns the values of the keys that the error of an ambiguous key lists.
+    fn alternatives(&self, line: &str, key: &str) -> Vec<String> {
+        let error = self.quote(line, key).unwrap_err();
+        let keys = error.split('`').skip(3).step_by(2);
+        keys.map(|key| self.quote(line, key).unwrap()).collect()
+    }
+}
+
+const THROUGHPUT: &str = "ThreeReplicasWriteHeavyThroughput";
+
+const THROUGHPUT_KEY: &str = "summary/write-heavy/3/ops_per_s";
+
+#[test]
+fn each_name_keeps_its_value_or_gives_the_error_beside_any_experiments_in_any_order() {
+    let project = Project::new();
+    let root = project.root();
+    sizes(root, "sizes");
+    delays(root, "delays");
+    clients(root, "clients");
+    crash(root, "crash", "failing");
+    results(root, "base", &[|row| row.ok = 465]);
+    results(root, "solo", &[|row| row.workload = "solo".to_owned()]);
+    let arguments = vec!["sizes", "delays", "clients", "crash", "named=base", "solo"];
+    let keys = [
+        THROUGHPUT_KEY,
+        "summary/write-heavy/1/ops_per_s",
+        "summary/solo/3/ops_per_s",
+        "results/8/ops_per_s",
+    ];
+    let alone: BTreeMap<&str, _> = arguments
+        .iter()
+        .map(|&line| {
+            let values = keys.map(|key| project.quote(line, key).ok());
+            (line, (project.macros(line), values))
+        })
+        .collect();
+    assert!((0..keys.len()).all(|at| alone.values().any(|(_, values)| values[at].is_some())));
+    let config = ProptestConfig {
+        cases: 6,
+        max_shrink_iters: 10,
+        failure_persistence: None,
+        rng_seed: proptest::test_runner::RngSeed::Fixed(7),
+        ..ProptestConfig::default()
+    };
+    proptest!(config, |(chosen in subsequence(arguments.clone(), 2..=5).prop_shuffle())| {
+        let line = chosen.join(" ");
+        let together = project.macros(&line);
+        let reversed: Vec<&str> = chosen.iter().rev().copied().collect();
+        prop_assert!(together == project.macros(&reversed.join(" ")).into_iter().map(|(name, meaning)| {
+            // An error lists its macros in the order of the experiments.
+            match (&meaning, together.get(&name)) {
+                (Macro::Error(_), Some(error @ Macro::Error(_))) => (name, error.clone()),
+                _ => (name, meaning),
+            }
+        }).collect());
+        let values = keys.map(|key| project.quote(&line, key));
+        for (own_macros, own_values) in chosen.iter().map(|argument| &alone[argument]) {
+            for (name, own) in own_macros {
+                let is_error = matches!(together.get(name), Some(Macro::Error(_)));
+                prop_assert!(
+                    together.get(name) == Some(own) || is_error && !name.starts_with("Experiment"),
+                    "{}", name
+                );
+            }
+            for (own, value) in own_values.iter().zip(&values) {
+                match (own, value) {
+                    (Some(own), Ok(value)) => prop_assert_eq!(own, value),
+                    (Some(_), Err(error)) => prop_assert!(error.contains(" from "), "{}", error),
+                    (None, _) => {}
+                }
+            }
+        }
+    });
+}
+
+#[test]
+fn the_error_of_a_shared_name_lists_a_name_for_each_value() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    delays(project.root(), "delays");
+    let arguments = ["sizes", "delays"].map(|name| project.argument(name));
+    let draft = draft_of(&Arguments::parse(&arguments).unwrap(), &[]).unwrap();
+    let report = project.root().join("report");
+    draft.write(&report).unwrap();
+    let in_report = parse(&fs::read_to_string(report.join("tables/values.tex")).unwrap());
+    for macros in [project.macros("sizes delays"), in_report] {
+        let Macro::Error(names) = &macros[THROUGHPUT] else {
+            panic!("{:?}", macros[THROUGHPUT]);
+        };
+        // 930, 1,860 and 93 sends, and the reads of the fixture.
+        let values: Vec<Macro> = names.iter().map(|name| macros[name].clone()).collect();
+        assert_eq!(values, ["2750", "5500", "275"].map(number));
+        assert_eq!(macros["OneReplicaWriteHeavyThroughput"], number("8250"));
+    }
+    let values = project.alternatives("sizes delays", THROUGHPUT_KEY);
+    assert_eq!(values, ["2,750", "5,500", "275"]);
+}
+
+#[test]
+fn two_runs_that_answer_the_questions_share_no_name() {
+    let project = Project::new();
+    results(project.root(), "plain", &[|_| {}]);
+    let changed: Edit = |row| {
+        set_clients(row, 8);
+        row.rtt_us = Some(20_000);
+        row.ok = 93;
+    };
+    results(project.root(), "changed", &[changed]);
+    for line in ["plain changed", "changed plain"] {
+        assert!(
+            matches!(&project.macros(line)[THROUGHPUT], Macro::Error(names) if names.len() == 2)
+        );
+        let mut values = project.alternatives(line, THROUGHPUT_KEY);
+        values.sort();
+        assert_eq!(values, ["2,750", "275"], "{line}");
+    }
+}
+
+#[test]
+fn a_built_in_suite_keeps_its_names_beside_an_experiment() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    let exam = committed("exam").display().to_string();
+    let line = format!("sizes {exam}");
+    let together = project.macros(&line);
+    let rate = project.quote(&line, THROUGHPUT_KEY).unwrap();
+    assert_eq!(project.quote(&exam, THROUGHPUT_KEY).as_ref(), Ok(&rate));
+    assert_eq!(together[THROUGHPUT], number(&rate.replace(',', "")));
+    assert_eq!(
+        together[&format!("ExperimentSizes{THROUGHPUT}")],
+        number("2750")
+    );
+}
+
+#[test]
+fn a_name_has_the_fault_or_the_directory_in_any_order() {
+    let project = Project::new();
+    results(project.root(), "calm", &[|_| {}]);
+    let crashed: Edit = |row| {
+        row.failover_ms = Some(150.0);
+        row.ok = 93;
+    };
+    results(project.root(), "crashed", &[crashed]);
+    let longer: Edit = |row| {
+        row.duration_s *= 2.0;
+        row.ok = 465;
+    };
+    results(project.root(), "longer", &[longer]);
+    for line in ["x=calm,crashed,longer", "x=longer,crashed,calm"] {
+        let macros = project.macros(line);
+        let value = |rest: &str| macros.get(&format!("ExperimentXThreeReplicasWriteHeavy{rest}"));
+        assert_eq!(value("FaultUnknownThroughput"), Some(&number("275")));
+        assert_eq!(value("NoFaultInCalmThroughput"), Some(&number("2750")));
+        assert_eq!(value("Outage"), Some(&number("150")));
+        assert!(matches!(value("NoFaultThroughput"), Some(Macro::Error(_))));
+        // An outage weighs more in a shorter run.
+        let mut names = macros.keys();
+        let is_refused = |name: &&String| {
+            name.contains("UnknownInsteadOf") && name.contains("VariantDuration")
+                || name.contains("InsteadOfUnknown") && name.contains("VariantDuration")
+        };
+        assert_eq!(names.find(is_refused), None);
+    }
+}
+
+#[test]
+fn the_file_of_a_finding_lists_a_macro_for_each_of_its_numbers() {
+    let project = Project::new();
+    let edits: [Edit; 3] = [
+        |row| set_size(row, 1),
+        |row| set_size(row, 3),
+        |row| set_size(row, 5),
+    ];
+    results(project.root(), "sizes", &edits);
+    crash(project.root(), "crash", "failing");
+    let search = data("search").display().to_string();
+    let (files, _) = project.generate(&format!("sizes crash {search}"));
+    let macros = parse(&files["values.tex"]);
+    let listed = |experiment: &str| -> Vec<(String, String)> {
+        let lines = files[&format!("{experiment}/finding.tex")].lines();
+        let comments = lines.filter_map(|line| line.strip_prefix("% \\")?.split_once("{} is "));
+        let pairs = comments.map(|(name, shown)| (name.to_owned(), shown.to_owned()));
+        pairs.collect()
+    };
+    for (experiment, ending, shown) in [
+        ("sizes", "OneReplicaWriteHeavyThroughput", "8,250"),
+        ("sizes", "FiveReplicasWriteHeavyThroughput", "1,650"),
+        ("sizes", "ReplicasFiveInsteadOfOneThroughputRatio", "0.200"),
+        ("sizes", "ReplicasFiveInsteadOfOneThroughputChange", "−80"),
+        ("crash", "ThreeReplicasFailingOutage", "150"),
+    ] {
+        let listed = listed(experiment);
+        let found = listed.iter().find(|(name, _)| name.ends_with(ending));
+        assert_eq!(found.map(|(_, shown)| &**shown), Some(shown), "{listed:?}");
+    }
+    let rates = listed("search");
+    let (name, rate) = &rates[0];
+    assert!(name.ends_with("HighestRate"), "{rates:?}");
+    let rate = rate.trim_end_matches('†');
+    assert!(plain(&files["search/finding.tex"]).contains(&format!("{rate} ops/s meet")));
+    for (name, _) in ["sizes", "crash", "search"].into_iter().flat_map(listed) {
+        assert!(matches!(macros.get(&name), Some(Macro::Value(_))), "{name}");
+    }
+}

@@ -1,0 +1,198 @@
+//! What pdfLaTeX makes of the macros, the tables and the paper.
+
+use std::fs;
+use std::process::{Command, Stdio};
+
+use telegraft_test_support::has_program;
+
+use super::experiments::{Edit, delays, labels, results, set_size, sizes};
+use super::revising::Project;
+
+const PACKAGES: &str = "\\usepackage{array,booktabs,graphicx,rotating,siunitx}";
+
+impl Project {
+    /// Runs pdfLaTeX on a file beside `main.tex`. Returns whether that succeeded, and the log.
+    fn compile(&self, name: &str) -> (bool, String) {
+        let status = Command::new("pdflatex")
+            .args(["-no-shell-escape", "-interaction=batchmode", "-draftmode"])
+            .arg(name)
+            .env("max_print_line", "10000")
+            .current_dir(self.out())
+            .stdout(Stdio::null())
+            .status()
+            .unwrap();
+        (status.success(), self.read(&format!("{name}.log")))
+    }
+
+    fn compile_text(&self, preamble: &str, text: &str) -> (bool, String) {
+        let document = format!(
+            "\\documentclass{{article}}{PACKAGES}\n{preamble}\n\\begin{{document}}\n{text}\n\\end{{document}}\n"
+        );
+        self.write("text.tex", &document);
+        self.compile("text")
+    }
+
+    fn read(&self, file: &str) -> String {
+        String::from_utf8_lossy(&fs::read(self.out().join(file)).unwrap()).into_owned()
+    }
+}
+
+#[test]
+fn a_macro_that_fits_several_values_stops_latex_only_if_the_text_uses_it() {
+    if !has_program("pdflatex") {
+        return;
+    }
+    let project = Project::new();
+    delays(project.root(), "delays");
+    project.generate("delays");
+    let preamble = "\\input{generated/values}";
+    let text = "\\section{\\ThreeReplicasWriteHeavyThroughput}";
+    let (is_compiled, log) = project.compile_text(preamble, text);
+    assert!(!is_compiled && log.contains("fits several values"), "{log}");
+    let lines = log.lines().filter(|line| line.starts_with("(telegraft)"));
+    let words = lines.flat_map(|line| line.split([' ', '.']));
+    let listed: String = words
+        .filter(|word| word.starts_with("\\Experiment"))
+        .collect();
+    assert_eq!(listed.matches("AddedRtt").count(), 2, "{log}");
+    let (is_compiled, log) = project.compile_text(preamble, &listed);
+    assert!(is_compiled, "{log}");
+}
+
+#[test]
+fn a_marked_macro_prints_a_dagger_that_the_author_can_replace() {
+    if !has_program("pdflatex") {
+        return;
+    }
+    let project = Project::new();
+    let disturbed: Edit = |row| {
+        set_size(row, 3);
+        row.machine_stolen = Some(0.3);
+    };
+    results(project.root(), "run", &[|row| set_size(row, 1), disturbed]);
+    let (files, _) = project.generate("run");
+    let mut lines = files["values.tex"].lines();
+    let definition = lines.find(|line| line.contains("{\\ThreeReplicasWriteHeavyThroughput}"));
+    let (_, comment) = definition.unwrap().split_once(" % ").unwrap();
+    assert!(comment.contains("CPU steal"), "{comment}");
+
+    // The log gives each glyph of the page with its font.
+    let dagger = "\\OMS/cmsy/m/n/7 y";
+    let own_mark = "\\renewcommand{\\TelegraftMark}{Q}";
+    for (size, redefinition, has_dagger, has_own_mark) in [
+        ("OneReplica", "", false, false),
+        ("ThreeReplicas", "", true, false),
+        ("ThreeReplicas", own_mark, false, true),
+    ] {
+        let preamble = format!("\\input{{generated/values}}{redefinition}\\showoutput");
+        let text = format!("\\{size}WriteHeavyThroughput");
+        let (is_compiled, log) = project.compile_text(&preamble, &text);
+        assert!(is_compiled, "{log}");
+        assert_eq!(log.contains(dagger), has_dagger, "{log}");
+        assert_eq!(log.contains("/10 Q"), has_own_mark, "{log}");
+    }
+}
+
+#[test]
+fn tables_compile_with_active_comparison_signs_and_in_a_skipped_chapter() {
+    if !has_program("pdflatex") {
+        return;
+    }
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    let (files, _) = project.generate("sizes");
+    let tables = files.keys().filter(|file| file.starts_with("sizes/table-"));
+    let mut chapter: String = tables
+        .map(|file| format!("\\input{{generated/{file}}}\n"))
+        .collect();
+    chapter += "\\input{generated/sizes/table-results}";
+    project.write("chapter.tex", &chapter);
+    // Spanish babel does the same.
+    let active = "\\usepackage[english]{babel}\\useshorthands*{<}\\useshorthands*{>}\
+                  \\defineshorthand{<<}{``}\\defineshorthand{>>}{''}";
+    for preamble in [active, "\\includeonly{}"] {
+        let (is_compiled, log) = project.compile_text(preamble, "Text.\\include{chapter}");
+        assert!(is_compiled, "{log}");
+    }
+    let defined = project.read("chapter.aux");
+    for label in ["{tab:results-sizes}", "{tab:results-sizes-2}"] {
+        assert_eq!(defined.matches(label).count(), 1, "{defined}");
+    }
+}
+
+#[test]
+fn the_log_names_a_missing_copy_and_discussion_as_latexmk_needs() {
+    if !has_program("pdflatex") {
+        return;
+    }
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    project.generate("sizes");
+    let (is_compiled, log) = project.compile_text("", "\\input{generated/experiments}");
+    assert!(is_compiled, "{log}");
+    for file in ["experiment-sizes.tex", "discussion-sizes.tex"] {
+        assert!(log.contains(&format!("\nNo file {file}.\n")), "{log}");
+    }
+}
+
+#[test]
+fn no_float_waits_when_a_subsection_ends() {
+    if !has_program("pdflatex") {
+        return;
+    }
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    project.generate("sizes");
+    let figure = "\\begin{figure}[t]\\rule{1pt}{0.6\\textheight}\\end{figure}";
+    project.write("discussion-sizes.tex", &figure.repeat(2));
+    let text = "\\input{generated/experiments}\\makeatletter\\def\\@elt#1{x}\
+                \\typeout{waiting:\\@botlist\\@deferlist.}\\let\\@elt\\relax";
+    let (is_compiled, log) = project.compile_text("", text);
+    assert!(is_compiled && log.contains("waiting:."), "{log}");
+}
+
+#[test]
+fn the_file_of_each_float_refers_to_it_and_no_other_file_does() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    results(
+        project.root(),
+        "solo",
+        &[|row| row.workload = "solo".to_owned()],
+    );
+    let (files, _) = project.generate("sizes solo");
+    let labels = labels(&files);
+    assert!(labels.contains(&"tab:summary") && labels.contains(&"fig:throughput-replicas-sizes"));
+    for text in files.values() {
+        let floats = text.split("\\caption{").skip(1);
+        for float in floats {
+            let (_, rest) = float.split_once("\\label{").unwrap();
+            let label = rest.split(['}', '\\']).next().unwrap();
+            let reference = format!("\\ref{{{label}}}");
+            let referring = files.values().filter(|text| text.contains(&reference));
+            assert!(referring.eq([text]), "{label}");
+        }
+    }
+}
+
+#[test]
+fn equal_experiments_have_different_headings_with_their_names_as_plain_text() {
+    let project = Project::new();
+    sizes(project.root(), "a`b`c");
+    sizes(project.root(), "other");
+    let (files, _) = project.generate("one=a`b`c Замер=other");
+    let headings = files.values().filter_map(|text| {
+        let (_, rest) = text.split_once("\\subsubsection{")?;
+        rest.lines().next()
+    });
+    let headings: Vec<&str> = headings.collect();
+    assert_eq!(headings.len(), 2);
+    for name in [" (one)}", " (Zamer)}"] {
+        assert!(headings.iter().any(|heading| heading.ends_with(name)));
+    }
+    let description = &files["one/description.tex"];
+    assert!(
+        description.contains("a\\textasciigrave{}b") && !description.contains("\\texttt{b}"),
+        "{description}"
+    );
+}
