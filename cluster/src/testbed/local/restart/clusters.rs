@@ -34,6 +34,10 @@ impl<'a> Cluster<'a> {
             .collect()
     }
 
+    pub(super) fn has_data(&self) -> bool {
+        self.directories.values().copied().any(Directory::has_data)
+    }
+
     pub(super) fn has_met(&self, replica: NodeId) -> bool {
         let mut directories = self.directories.values();
         directories.any(|directory| directory.met.contains_key(&replica))

@@ -123,8 +123,6 @@ impl Plan {
 /// Why a start lacks messages that the last run may have had.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Loss {
-    /// No log has an entry, as after a first start that was killed.
-    EmptyChat,
     /// The replicas of the last run are no majority, so these replicas of an earlier run return.
     OlderData(BTreeSet<NodeId>),
     /// These directories were recovered from the cluster, and no file says which one ran last.
@@ -138,8 +136,6 @@ pub(super) enum Refusal {
     NoDirectory,
     /// The directories do not show which of several clusters the user means.
     SeparateClusters,
-    /// Likewise, for founders that have bootstrapped again beside their original cluster.
-    BootstrappedTwice,
     /// The replicas that could serve have never met a listed replica that has data.
     Stranger,
     /// There is no majority, and a directory has the name of another replica.
@@ -170,27 +166,13 @@ pub(super) fn decide(listing: &Listing, directories: &Directories) -> Result<Pla
     }
     match plans.pop() {
         Some(plan) if plans.is_empty() => Ok(plan),
-        Some(_) => Err(separation(&clusters).unwrap_or(Refusal::SeparateClusters)),
+        Some(_) => Err(Refusal::SeparateClusters),
         // A mix of directories explains why a candidate lacks some, so it is the better reason.
-        None => Err(separation(&clusters)
-            .or(data_directory.has_misnamed().then_some(Refusal::Misnamed))
-            .unwrap_or(refusal)),
-    }
-}
-
-/// Returns the refusal for several `clusters` with data; none if at most one has data.
-fn separation(clusters: &[Cluster]) -> Option<Refusal> {
-    let with_data = clusters.iter().filter(|cluster| {
-        let mut directories = cluster.directories.values();
-        directories.any(|directory| directory.has_data())
-    });
-    let ids: Vec<&str> = with_data.map(|cluster| cluster.id).collect();
-    match ids.as_slice() {
-        [] | [_] => None,
-        [first, others @ ..] if others.iter().all(|id| id == first) => {
-            Some(Refusal::BootstrappedTwice)
+        None if clusters.iter().filter(|cluster| cluster.has_data()).count() > 1 => {
+            Err(Refusal::SeparateClusters)
         }
-        _ => Some(Refusal::SeparateClusters),
+        None if data_directory.has_misnamed() => Err(Refusal::Misnamed),
+        None => Err(refusal),
     }
 }
 
@@ -427,9 +409,6 @@ impl DataDirectory<'_> {
     }
 
     fn loss(&self, cluster: &Cluster, started: &BTreeSet<NodeId>) -> Option<Loss> {
-        if !self.has_data() {
-            return Some(Loss::EmptyChat);
-        }
         if !self.listing.is_recorded {
             let clusters = self.clusters.iter();
             let recovered: BTreeSet<NodeId> = clusters

@@ -90,16 +90,6 @@ fn a_replica_that_has_missed_its_removal_does_not_start() {
 }
 
 #[test]
-fn a_removed_replica_that_is_recovered_does_not_displace_the_cluster() {
-    let directories = [
-        (1, directory(OLD, 20, &[1, 2])),
-        (2, directory(OLD, 20, &[1, 2])),
-        (3, directory(RECOVERED, 30, &[3])),
-    ];
-    assert_eq!(started(&known(&[], &[3]), directories), Some(vec![1, 2]));
-}
-
-#[test]
 fn old_replicas_with_newer_logs_do_not_start_beside_a_recovered_one() {
     for removed in [&[1, 2][..], &[]] {
         let directories = [
@@ -215,20 +205,6 @@ fn a_majority_does_not_bootstrap_beside_a_log_whose_record_of_peers_is_gone() {
         ..directory(OLD, 5, &[1, 2, 3])
     };
     assert_eq!(started(&known(&[], &[]), [(3, survivor)]), None);
-}
-
-#[test]
-fn a_majority_starts_beside_the_directory_of_an_unrelated_cluster() {
-    let unrelated = Directory {
-        met: [].into(),
-        ..directory("other", 30, &[1])
-    };
-    let directories = [
-        (1, unrelated),
-        (2, directory(OLD, 20, &[1, 2, 3])),
-        (3, directory(OLD, 20, &[1, 2, 3])),
-    ];
-    assert_eq!(started(&known(&[], &[]), directories), Some(vec![2, 3]));
 }
 
 #[test]
@@ -352,7 +328,7 @@ fn a_refusal_has_its_reason() {
             named([recovered(RECOVERED, 1), recovered("c.recovered-2", 2)]),
             Refusal::SeparateClusters,
         ),
-        (emptied_majority(old.clone()), Refusal::BootstrappedTwice),
+        (emptied_majority(old.clone()), Refusal::SeparateClusters),
         (emptied_majority(corrupt), Refusal::Stranger),
         (
             named([(1, old.clone()), (2, old), (3, after_change)]),

@@ -20,7 +20,7 @@ pub(crate) const RESTORE_ADVICE: &str = "restore a backup:
 
 pub(super) fn warnings(data_dir: &Path, directories: &Directories, plan: &Plan) -> Vec<String> {
     let mut warnings = Vec::new();
-    warnings.extend(plan.loss.iter().map(|loss| loss_warning(data_dir, loss)));
+    warnings.extend(plan.loss.iter().map(loss_warning));
     if !plan.awaited.is_empty() {
         warnings.push(format!(
             "The cluster has no majority without these members, which have no directory here: {}. \
@@ -45,14 +45,8 @@ pub(super) fn warnings(data_dir: &Path, directories: &Directories, plan: &Plan) 
     warnings
 }
 
-fn loss_warning(data_dir: &Path, loss: &Loss) -> String {
+fn loss_warning(loss: &Loss) -> String {
     match loss {
-        Loss::EmptyChat => format!(
-            "The cluster starts with an empty chat: it was started in {} before, but no \
-             replica's directory there holds any data. If that is not what you want, stop it, \
-             and {RESTORE_ADVICE}",
-            data_dir.display()
-        ),
         Loss::OlderData(returned) => format!(
             "The cluster goes back to its earlier members. These replicas had been removed, and \
              start again: {}. The messages written since their removal are missing, including \
@@ -149,9 +143,6 @@ fn reason_text(reason: Refusal) -> &'static str {
             "A new chat begins only in an empty directory, and no node-<id> here has a replica's log."
         }
         Refusal::SeparateClusters => "Its directories belong to separate clusters:",
-        Refusal::BootstrappedTwice => {
-            "Its directories belong to separate clusters, which were bootstrapped with the same id:"
-        }
         Refusal::Stranger => {
             "The replicas that could start have never met another one that has data, so they may \
              have lost their own:"
