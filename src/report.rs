@@ -163,7 +163,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         if matches!(args.export, Some(Export::HdrPercentiles)) {
             return export_logs(&args);
         }
-        return report_user_table(&args, table, out);
+        return report_user_table(&args, &as_given, table, out);
     } else if args.csv.is_given() && args.directories[0].exists() {
         return Err(Failure::usage(
             "--columns, --each-row and --decimal are only for your own CSV files",
@@ -215,8 +215,13 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// Reports on a table that Telegraft has not written.
-fn report_user_table(args: &Args, table: &Path, out: &Path) -> Result<Exit, Failure> {
+/// Reports on a table that Telegraft has not written. The `files` may have names.
+fn report_user_table(
+    args: &Args,
+    files: &[PathBuf],
+    table: &Path,
+    out: &Path,
+) -> Result<Exit, Failure> {
     let is_other_input = |path: &PathBuf| path.exists() && !is_user_table(path);
     check_imported(args, table, args.directories.iter().any(is_other_input))?;
     if args.paper.is_some() || args.write_up.is_some() {
@@ -225,7 +230,7 @@ fn report_user_table(args: &Args, table: &Path, out: &Path) -> Result<Exit, Fail
             table.display()
         )));
     }
-    let report = ForeignReport::of_tables(&args.directories, &args.csv.choices()?)?;
+    let report = ForeignReport::of_tables(files, &args.csv.choices()?)?;
     publish_imported(args, &report.with_png(args.png), out)
 }
 
