@@ -1,5 +1,8 @@
 //! Records the source revision and the compiler of a build. Result files name both.
 
+#[path = "src/source_hash.rs"]
+mod source_hash;
+
 use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
@@ -44,8 +47,8 @@ fn main() {
     println!("cargo:rustc-env=TELEGRAFT_RUSTC={version}");
 }
 
-/// The git revision, with `-dirty` if the sources have changed since. `None` without git or outside
-/// a repository.
+/// The git revision, with `-dirty-` and a hash of the sources if they have changed since. `None`
+/// without git or outside a repository.
 fn git_revision() -> Option<String> {
     if let Ok(packaged) = fs::read_to_string(PACKAGED) {
         return packaged_revision(&packaged);
@@ -76,7 +79,8 @@ fn packaged_revision(json: &str) -> Option<String> {
 
 fn marked(revision: String, dirty: bool) -> String {
     if dirty {
-        format!("{revision}-dirty")
+        let hash = source_hash::source_hash(Path::new(""), &SOURCES);
+        format!("{revision}-dirty-{hash}")
     } else {
         revision
     }

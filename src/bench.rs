@@ -289,7 +289,11 @@ fn notes(outcome: &SuiteTotals, resume_options: &str, quiet: bool) -> Vec<String
             "{system} is missing in the results. Once it is installed: telegraft bench --resume {directory}{resume_options}"
         ));
     }
-    if outcome.not_audited > 0 {
+    if outcome.has_changed_program {
+        notes.push(format!(
+            "To finish this suite, restore the earlier build, and run: telegraft bench --resume {directory}{resume_options}"
+        ));
+    } else if outcome.not_audited > 0 {
         let runs = counted(outcome.not_audited, "run");
         notes.push(format!(
             "To repeat the {runs} that could not be audited, and run anything that is missing: telegraft bench --resume {directory} --repeat-unaudited{resume_options}"
@@ -306,7 +310,7 @@ fn notes(outcome: &SuiteTotals, resume_options: &str, quiet: bool) -> Vec<String
 fn exit_code(outcome: &SuiteTotals) -> Exit {
     if outcome.violated > 0 {
         Exit::Inconsistent
-    } else if outcome.lost_host.is_some() || outcome.has_full_disk {
+    } else if outcome.lost_host.is_some() || outcome.has_full_disk || outcome.has_changed_program {
         Exit::Failed
     } else if outcome.interrupted {
         Exit::Interrupted
@@ -344,7 +348,6 @@ impl Args {
             }
             listed_systems.push(system);
         }
-        let has_fault_option = !self.runs.fault.is_empty();
         let mut overrides = Overrides {
             systems,
             replicas: self.runs.replicas,
@@ -371,7 +374,6 @@ impl Args {
             out: self.output.out,
             resume: self.resume,
             repeat_unaudited: self.repeat_unaudited,
-            has_fault_option,
             record,
             binary: args::binary()?,
             baseline: self.programs.baseline_bin,

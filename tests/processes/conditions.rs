@@ -216,27 +216,20 @@ async fn the_audit_passes_when_a_fifth_of_the_messages_is_lost() {
 }
 
 #[tokio::test]
-async fn a_slow_replica_without_a_slow_disk_gets_a_warning() {
-    for (option, warns) in [("--rtt=50ms", true), ("--slow-sync-time=50ms", false)] {
-        let ended = run(&[
-            "bench",
-            "send-only",
-            "--explain",
-            "--slow-replica=2",
-            option,
-        ])
-        .await;
-        let text = ended.exits_with(0).stderr;
-        assert_eq!(text.contains("without a slow disk"), warns, "{text}");
+async fn a_slow_replica_needs_a_slow_disk() {
+    for replica in ["--slow-replica=2", "--slow-replica=3"] {
+        let explain =
+            async |option| run(&["bench", "send-only", "--explain", replica, option]).await;
+        let refused = explain("--rtt=50ms").await;
+        refused.exits_with(2).says(&["--slow-sync-time 50ms"]);
+        explain("--slow-sync-time=50ms").await.exits_with(0);
     }
 }
 
 #[tokio::test]
-async fn the_fault_option_needs_a_workload_with_writes() {
+async fn the_fault_option_accepts_a_workload_without_writes() {
     let fault = "--fault=at=1s,action=kill,to=leader";
-    let refused = run(&["bench", "read-only", "--explain", fault]).await;
-    let text = refused.exits_with(2).stderr;
-    assert!(text.contains("read-only has no writes"), "{text}");
-    let accepted = run(&["bench", "read-heavy", "--explain", fault]).await;
-    accepted.exits_with(0);
+    let ended = run(&["bench", "read-only", "--explain", fault]).await;
+    let text = ended.exits_with(0).stderr;
+    assert!(!text.contains("warning"), "{text}");
 }

@@ -1,5 +1,5 @@
 //! Tests that all replicas of a suite run the same program, even if a new build replaces its file.
-//! A user's program is started anew for each run, so its change gets a warning.
+//! A user's program is started anew for each run, so its change stops the suite.
 
 use std::fs;
 use std::process::Command;
@@ -47,7 +47,7 @@ async fn later_trials_run_the_program_of_the_first_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_users_program_that_changes_is_named_on_the_terminal_and_in_the_report() {
+async fn a_suite_measures_only_one_build_of_a_users_program() {
     // The file changes in the middle of the first run, without any timing in the test.
     let edit = (
         "            return self.apply(room_id, author, body)\n",
@@ -60,12 +60,29 @@ async fn a_users_program_that_changes_is_named_on_the_terminal_and_in_the_report
         return;
     };
     let _slot = slot().await;
+    let script = project.path().join("mine.py");
+    let original = fs::read(&script).expect("it exists");
     let bench = "bench send-only --system-file mine.toml --replicas 1 --clients 2 --trials 2 \
                  --warmup 0s --duration 200ms --out results";
-    let warning = "The program mine changed before run mine-1-send-only-t2";
-    project.run(bench).await.exits_with(0).says(&[
-        "mine.py has changed, so mine-1-send-only-t2 and the later runs",
-        warning,
-    ]);
-    assert!(project.results().text("report.md").contains(warning));
+    let stopped = project.run(bench).await.exits_with(1);
+    let stopped = stopped.says(&["before mine-1-send-only-t2", "mine.py has changed"]);
+    assert_eq!(project.results().runs(), ["mine-1-send-only-t1"]);
+
+    let (_, advice) = stopped
+        .stderr
+        .rsplit_once("run: telegraft ")
+        .expect(&stopped.stderr);
+    let resume = advice.lines().next().expect("a command");
+    let refused = project.run(resume).await.exits_with(1);
+    refused.says(&["the program of mine has changed"]);
+    assert_eq!(project.results().runs().len(), 1);
+
+    fs::write(&script, original).expect("it is restored");
+    let resumed = project.run(resume).await.exits_with(0);
+    assert!(
+        !resumed.stderr.contains("was modified"),
+        "{}",
+        resumed.stderr
+    );
+    assert_eq!(project.results().runs().len(), 2);
 }

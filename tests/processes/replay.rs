@@ -317,9 +317,9 @@ async fn warnings_say_how_a_replay_differs_from_its_file() {
     );
     for (text, warning) in [
         (
-            "ts,user,room_id,text,id\n1772366401,ada,a,hi,7\n",
+            "ts,user,topic,text,id\n1772366401,ada,a,hi,7\n",
             "no column has the room, so there is one room. --columns room=NAME chooses one of the \
-             ignored columns: room_id, id",
+             ignored columns: topic, id",
         ),
         (
             "ts,user,room,Content\n1772366401,ada,a,hi\n",

@@ -258,30 +258,37 @@ async fn only_one_process_at_a_time_writes_into_a_result_directory() {
 }
 
 #[tokio::test]
-async fn a_suite_that_is_resumed_on_another_system_records_both() {
+async fn a_suite_is_resumed_only_on_an_equal_machine_and_build() {
     let dir = unfinished().await;
     let results = dir.path().join("results");
+    interrupt_second(&results);
     let path = results.join("environment.json");
-    change(&path, |text| {
-        text.replace("\"kernel\": \"Linux", "\"kernel\": \"Plan 9")
-    });
-    let first = fs::read(&path).expect("it exists");
-
+    let original = fs::read_to_string(&path).expect("it exists");
+    let edit = |field: &str| {
+        let start = format!("\"{field}\": \"");
+        fs::write(&path, original.replace(&start, &format!("{start}other-")))
+            .expect("it is written");
+    };
     let _slot = slot().await;
+    for (field, reason) in [
+        ("kernel", "kernel: other-"),
+        ("version", "telegraft: other-"),
+    ] {
+        edit(field);
+        check_refusal(&results, reason).await;
+    }
+
+    // An equal machine has another name, and another boot id.
+    edit("host");
+    change(&path, |text| text.replace("\"boot_id\"", "\"unused\""));
     let output = resume(&results).await.exits_with(0);
     assert!(
-        output.stderr.contains("kernel: Plan 9"),
+        !output.stdout.contains("do not compare"),
         "{}",
-        output.stderr
+        output.stdout
     );
-    let line = format!("do not compare them with the others: {THIRD}");
-    assert!(output.stdout.contains(&line), "{}", output.stdout);
-    assert_eq!(fs::read(&path).expect("it exists"), first);
-    let results = Results::open(&results);
-    let later = results.dir.read_later_environments().expect("they exist");
-    assert_eq!(later.len(), 1);
-    assert_eq!(later[0].runs, [THIRD]);
-    assert!(later[0].environment.kernel.starts_with("Linux"));
+    let later = Results::open(&results).dir.read_later_environments();
+    assert_eq!(later.expect("they exist")[0].runs, ["null-sends-t2", THIRD]);
 }
 
 /// Marks the second run as interrupted.

@@ -1,5 +1,6 @@
 //! Why a job cannot be done.
 
+use std::fmt::Display;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -65,6 +66,17 @@ pub enum JobError {
     /// The hosts are not ready, or one of them has failed.
     #[error(transparent)]
     Hosts(#[from] HostError),
+    /// A user's program is no longer the build that the earlier runs measured.
+    #[error(
+        "stopped before {run_id}, because {changed} has changed since the earlier runs, and two builds must not be mixed. \
+         The results so far are kept. To measure the new build, repeat the original command with another --out"
+    )]
+    ProgramChanged {
+        /// The first run that would have measured another build.
+        run_id: String,
+        /// The file or the program.
+        changed: String,
+    },
     /// One run failed. Others may still succeed.
     #[error("{run_id}: {reason}")]
     Run {
@@ -142,6 +154,13 @@ pub enum ResumeError {
     /// The suite ran on one machine, and the user named hosts.
     #[error("it ran on one machine, so runs on hosts would not be comparable: omit --hosts")]
     OtherMachines,
+    /// The machine or the build of Telegraft differs from that of the finished runs, in these ways.
+    #[error(
+        "its finished runs are from another machine or build, so new trials must not be averaged with them:{}\n\
+         Resume with the original machine and build, or repeat the original `bench` command with another --out.",
+        indented_list(.0)
+    )]
+    OtherEnvironment(Vec<String>),
     /// The load would come from more or fewer hosts than before.
     #[error("its load came from {0}: keep the number of generator hosts, or start a new suite")]
     OtherTestbed(String),
@@ -168,8 +187,8 @@ pub enum ResumeError {
     RecordingChanged(PathBuf),
 }
 
-fn indented_list(problems: &[Problem]) -> String {
-    let lines = problems.iter().map(|problem| format!("\n  {problem}"));
+fn indented_list(items: &[impl Display]) -> String {
+    let lines = items.iter().map(|item| format!("\n  {item}"));
     lines.collect()
 }
 

@@ -1,4 +1,4 @@
-//! Notices if a user's program is rebuilt between two clusters of a job.
+//! Notices if a user's program is rebuilt between two clusters of a suite or a search.
 //!
 //! It watches the command's executable, and the code that the arguments name. Other files may be
 //! the program's own output.
@@ -65,6 +65,10 @@ impl ProgramFiles {
             .filter_map(|path| Stamp::read(&path).map(|stamp| (path, stamp)));
         ProgramFiles(stamped.collect())
     }
+
+    pub(super) fn contains(&self, path: &Path) -> bool {
+        self.0.contains_key(path)
+    }
 }
 
 /// Whether the argument at `position` names an executable, a script or an archive of code.
@@ -96,9 +100,20 @@ struct HashedFile {
 
 /// The files with which a program's latest cluster has started.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Build(BTreeMap<PathBuf, HashedFile>);
+pub(super) struct Build {
+    /// The value of the column `program_hash`. It depends on no path, so the program may move
+    /// before a resume. A spreadsheet would round more than 32 bits.
+    pub(super) hash: u32,
+    files: BTreeMap<PathBuf, HashedFile>,
+}
 
 impl Build {
+    /// Returns the build of finished runs, of which the results have only the hash.
+    pub(super) fn recorded(hash: u32) -> Build {
+        let files = BTreeMap::new();
+        Build { hash, files }
+    }
+
     /// Hashes the files of a cluster that serves now. It leaves out those that were written during
     /// the start, as by a command that compiles the program first. But a file of the `previous`
     /// build stays, because its absence alone would change the hash.
@@ -108,7 +123,7 @@ impl Build {
             let Some(stamp) = Stamp::read(&path) else {
                 continue;
             };
-            let known = previous.0.get(&path);
+            let known = previous.files.get(&path);
             if stamp != stamp_before && known.is_none() {
                 continue;
             }
@@ -122,23 +137,20 @@ impl Build {
                 hashed.insert(path, HashedFile { stamp, hash });
             }
         }
-        Build(hashed)
+        let hashes = hashed.values().map(|file| (file.hash >> 32) as u32);
+        Build {
+            hash: hashes.fold(0, u32::wrapping_add),
+            files: hashed,
+        }
     }
 
     /// Returns a file whose content differs from that in `previous`.
     pub(super) fn changed_file(&self, previous: &Build) -> Option<&Path> {
-        let (path, _) = self.0.iter().find(|(path, file)| {
-            let earlier = previous.0.get(*path);
+        let (path, _) = self.files.iter().find(|(path, file)| {
+            let earlier = previous.files.get(*path);
             earlier.is_some_and(|earlier| earlier.hash != file.hash)
         })?;
         Some(path)
-    }
-
-    /// Returns the value of the column `program_hash`. It depends on no path, so the program may
-    /// move before a resume. A spreadsheet would round more than 32 bits.
-    pub(super) fn hash(&self) -> u32 {
-        let hashes = self.0.values().map(|file| (file.hash >> 32) as u32);
-        hashes.fold(0, u32::wrapping_add)
     }
 }
 
@@ -187,7 +199,7 @@ mod tests {
         };
         let first = start(texts[0], rewrites[0], &Build::default());
         let second = start(texts[1], rewrites[1], &first);
-        let is_changed = first.hash() != second.hash();
+        let is_changed = first.hash != second.hash;
         let changed_file = second.changed_file(&first).map(Path::to_owned);
         assert_eq!(
             changed_file,

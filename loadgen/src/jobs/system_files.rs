@@ -1,20 +1,23 @@
 //! What the jobs do with system files: they check the program before any load, and keep a copy of
 //! the file.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
 use telegraft_cluster::say;
 use telegraft_formats::results::cause::{DELAYED_ACK, DELAYED_ACK_ADVICE};
-use telegraft_formats::results::{ResultDir, ResultsError};
+use telegraft_formats::results::{Measurement, ResultDir, ResultsError, RunLine};
 use telegraft_formats::systems::{System, SystemFile};
 use telegraft_formats::workload::counted;
 use telegraft_generator::engine::Stop;
 
+use super::program_files::{Build, ProgramFiles};
 use super::run::RunError;
-use super::{JobError, ResumeError};
+use super::{JobContext, JobError, ResumeError};
 use crate::check::interface::{self, PeerLinks};
 use crate::hosts::programs::file_newer_than;
+use crate::threads::lock;
 
 /// Checks the responses of a cluster of this size, if the system has a file. Returns a warning if
 /// they wait for a delayed ACK.
@@ -54,17 +57,40 @@ pub(super) fn copy(systems: &[System], results: &ResultDir) -> Result<(), Result
     Ok(())
 }
 
-/// Warns of each program that was modified after the suite in `directory` began.
-pub(super) fn warn_of_changes(directory: &Path, systems: &[System]) {
-    for file in systems.iter().filter_map(|system| system.file()) {
-        let copy = directory.join(SystemFile::copy_name(&file.name));
-        if let Some(path) = file_newer_than(file, &copy) {
+/// Makes a resumed suite expect the builds that its finished runs have measured. Warns of a modified
+/// file that their hash does not cover.
+pub(super) fn expect_recorded_builds(
+    context: &JobContext,
+    systems: &[System],
+) -> Result<(), ResultsError> {
+    let mut hashes = BTreeMap::new();
+    context.results.for_each(|_, line: RunLine| {
+        if let Some(hash) = line.measures.value(Measurement::ProgramHash) {
+            hashes.insert(line.system.to_string(), hash as u32);
+        }
+    })?;
+    for &system in systems {
+        let Some(file) = system.file() else {
+            continue;
+        };
+        let hash = hashes.get(&file.name);
+        if let Some(&hash) = hash {
+            lock(&context.builds).insert(system, Build::recorded(hash));
+        }
+        let hashed_files = ProgramFiles::find(file);
+        let is_hashed = |path: &Path| hash.is_some() && hashed_files.contains(path);
+        let copy = context
+            .results
+            .path()
+            .join(SystemFile::copy_name(&file.name));
+        if let Some(path) = file_newer_than(file, &copy, is_hashed) {
             say!(
                 "warning: {path} was modified after the suite began. The report pools the earlier runs with the new ones, \
                  so start a new suite if the change affects performance."
             );
         }
     }
+    Ok(())
 }
 
 /// Returns the systems with the `names` that the suite in `directory` lists. Each that is not built

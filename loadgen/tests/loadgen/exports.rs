@@ -93,6 +93,22 @@ fn common_column_names_are_found_in_any_order_and_case() {
 }
 
 #[test]
+fn a_column_that_may_be_the_room_needs_a_choice() {
+    for (column, option) in [
+        ("Channel Name", "room=channel_name"),
+        ("roomId", "room=roomid"),
+    ] {
+        let text = format!("ts,user,{column}\n1772366400,ada,lobby\n1772366401,ada,kitchen\n");
+        let error = read(&text).unwrap_err();
+        assert!(error.contains(&format!("--columns {option},")), "{error}");
+        let rooms = |columns| read_with(&text, columns, None).unwrap().rooms.len();
+        assert_eq!([rooms(option), rooms("room=")], [2, 1]);
+    }
+    let with_room = read("ts,user,room,channel_name\n1772366400,ada,7,lobby\n");
+    assert_eq!(with_room.unwrap().rooms, ["7"]);
+}
+
+#[test]
 fn separate_date_and_time_columns_are_combined() {
     let rows = "2026-03-01,23:59:59,ada\n2026-03-02,0:01,bob\n";
     for (header, columns) in [
@@ -281,12 +297,12 @@ fn a_later_row_settles_the_order_of_day_and_month() {
         ["4/2/25|12:05 AM", "4/30/25|1:12PM"],
         ["02/04/2025|00:05", "30/04/2025|13:12"],
         ["2/4/2025|12:05 a.\u{a0}m.", "30/4/2025|1:12 p.\u{a0}m."],
-        ["\u{200e}[02.04.25|00:05:00]", "[30.04.25|13:12:00]"],
-        ["02/04/25|00.05", "30/04/25|13.12"],
+        ["\u{200e}[02.04.2025|00:05:00]", "[30.04.2025|13:12:00]"],
+        ["02/04/2025|00.05", "30/04/2025|13.12"],
         ["2.4.2025|0.05.00", "30.4.2025|13.12.00"],
         ["2025. 04. 02.|0:05", "2025. 04. 30.|13:12"],
         ["Wed, 2 Apr 2025|00:05", "Wednesday, 30 April 2025|13:12"],
-        ["02-Apr-25|12:05 AM", "30-Apr-25|01:12 PM"],
+        ["02-Apr-2025|12:05 AM", "30-Apr-2025|01:12 PM"],
         ["2 APRIL 2025|0:05", "30-Apr-2025|01:12 pm"],
         ["Apr. 2, 2025|12:05 am", "April 30, 2025|1:12 p.m."],
     ] {
@@ -315,7 +331,7 @@ fn a_skipped_row_settles_the_order_and_is_never_an_error() {
     let iso = span(&rows.replace("3/4/2026", "2026-04-03"), None);
     assert!(iso.unwrap().starts_with("2026-04-03 "));
     let footer = "time,user\n28.01.24 9:00,ada\n29.01.24 9:00,ada\n2024-02-01 9:00,\n";
-    assert!(span(footer, None).unwrap().starts_with("2024-01-28 "));
+    assert!(span(footer, None).unwrap_err().contains("is ambiguous"));
 }
 
 #[test]
@@ -360,6 +376,23 @@ fn ambiguous_dates_need_the_date_order_option() {
     assert_eq!(
         same_in_both_orders.unwrap(),
         "2026-01-01 09:00:00 to 2026-02-02 09:00:00."
+    );
+}
+
+#[test]
+fn a_year_of_two_digits_needs_the_order_if_that_changes_the_replay() {
+    let two_days = ["28.01.24 9:00", "29.01.24 9:00"];
+    let error = span_of_times(&two_days, None).unwrap_err();
+    assert!(
+        error.contains("--date-order dmy") && error.contains("--date-order ymd"),
+        "{error}"
+    );
+    let days = span_of_times(&two_days, Some(DateOrder::Dmy)).unwrap();
+    assert!(days.starts_with("2024-01-28 "), "{days}");
+    let one_day = span_of_times(&["28.01.24 9:00", "28.01.24 9:05"], None);
+    assert_eq!(
+        one_day.unwrap(),
+        "2024-01-28 09:00:00 to 2024-01-28 09:05:00."
     );
 }
 

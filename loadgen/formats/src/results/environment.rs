@@ -43,7 +43,7 @@ impl BuildInfo {
 }
 
 /// Percentiles of the time of one fdatasync, in microseconds.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SyncTimes {
     /// The number of measured syncs.
     pub samples: u64,
@@ -144,17 +144,30 @@ impl Environment {
         build: &BuildInfo,
         job_length: Option<Duration>,
     ) -> Result<Environment, ResultsError> {
-        let started_at = utc::rfc3339(SystemTime::now());
+        let described = Environment::describe(directory, build)?;
         if job_length.is_some() {
             disk::flush(directory);
         }
         let syncs = SyncMeasurements::measure(directory, job_length.unwrap_or_default())?;
+        Ok(Environment {
+            fdatasync: syncs.new_blocks,
+            fdatasync_overwrite: Some(syncs.old_blocks),
+            fdatasync_stalls: Some(syncs.stalls),
+            ..described
+        })
+    }
+
+    /// Like [`probe`](Self::probe), but writes nothing, and so has no samples of fdatasync.
+    ///
+    /// # Errors
+    /// There is no such directory.
+    pub fn describe(directory: &Path, build: &BuildInfo) -> Result<Environment, ResultsError> {
         let file_system = statfs(directory)
             .map(|stats| file_system_name(stats.f_type))
             .map_err(|error| ResultsError::io("look at", directory)(error.into()))?;
         Ok(Environment {
             schema_version: SCHEMA_VERSION,
-            started_at,
+            started_at: utc::rfc3339(SystemTime::now()),
             host: host(),
             boot_id: kernel_parameter("random/boot_id"),
             cpu: cpu_name(
@@ -168,13 +181,13 @@ impl Environment {
                 _ => unknown(),
             },
             file_system,
-            fdatasync: syncs.new_blocks,
-            fdatasync_overwrite: Some(syncs.old_blocks),
+            fdatasync: SyncTimes::default(),
+            fdatasync_overwrite: None,
             version: build.version.clone(),
             git_revision: build.git_revision.clone(),
             rustc: build.rustc.clone(),
             profile: build.profile.clone(),
-            fdatasync_stalls: Some(syncs.stalls),
+            fdatasync_stalls: None,
             architecture: Some(ARCH.to_owned()),
         })
     }
@@ -187,22 +200,44 @@ impl Environment {
             .any(|(_, name)| *name == self.file_system)
     }
 
-    /// Lists how the machine and the build of `other` differ: `kernel: Linux 6.1 → Linux 6.12`.
+    /// Lists how the host name, the machine and the build of `other` differ:
+    /// `kernel: Linux 6.1 → Linux 6.12`.
     pub fn differences(&self, other: &Environment) -> Vec<String> {
-        let mut other = other.clone();
+        let mut differences = Vec::new();
         // Containers of one machine have different host names, so ignore that difference.
-        if self.boot_id.is_some() && self.boot_id == other.boot_id {
-            other.host.clone_from(&self.host);
+        if self.boot_id.is_none() || self.boot_id != other.boot_id {
+            differences = self.differences_in(&[HOST], other);
         }
+        differences.extend(self.machine_differences(other));
+        differences.extend(self.build_differences(other));
+        differences
+    }
+
+    /// Lists the differences in [`MACHINE`].
+    pub fn machine_differences(&self, other: &Environment) -> Vec<String> {
+        let mut other = other.clone();
         // The usable memory changes a little from boot to boot, so ignore up to 1 %.
         let memory_mib = self.memory_bytes >> 20;
         if memory_mib.abs_diff(other.memory_bytes >> 20) <= memory_mib / 100 {
             other.memory_bytes = self.memory_bytes;
         }
+        self.differences_in(&MACHINE, &other)
+    }
+
+    /// Lists the differences in [`BUILD`].
+    pub fn build_differences(&self, other: &Environment) -> Vec<String> {
+        self.differences_in(&BUILD, other)
+    }
+
+    fn differences_in(
+        &self,
+        properties: &[(&str, OfEnvironment)],
+        other: &Environment,
+    ) -> Vec<String> {
         let mut differences = Vec::new();
-        for (property, value) in [HOST].into_iter().chain(MACHINE).chain(BUILD) {
+        for (property, value) in properties {
             let old = value(self);
-            let new = value(&other);
+            let new = value(other);
             if old != new {
                 differences.push(format!("{property}: {old} → {new}"));
             }

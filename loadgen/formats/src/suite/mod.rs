@@ -51,6 +51,7 @@ pub use hosts_file::{Host, HostList};
 pub use job_options::{JobOptions, percentiles_of};
 pub use load::{OpenedSuite, inline_workloads, load_alone, load_workload, open};
 pub use outline::outline;
+pub use places::NO_SLOW_DISK;
 pub use precision::{MOST_ROUNDS, precision_of};
 pub use read::faults::parse_fault;
 pub use run_settings::{RunSettings, interleave};
@@ -86,8 +87,8 @@ pub struct Overrides {
     /// Clients of every closed loop, and connections of every other workload.
     pub clients: Option<usize>,
     /// Arrivals per second. Makes every workload an open loop with this rate. One that is open
-    /// already keeps its spacing and connections. A closed loop gets as many connections as it had
-    /// clients, or as many as it needs if it had the default 64 and `clients` is not given.
+    /// already keeps its spacing and connections. A closed loop gets as many connections as it
+    /// needs, unless `clients` is given.
     pub rate: Option<f64>,
     /// The size of every message, in bytes.
     pub message_bytes: Option<usize>,

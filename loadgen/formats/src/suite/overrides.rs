@@ -257,14 +257,9 @@ fn replace_faults(workload: &mut Workload, faults: &[Fault]) {
 /// Makes the workload an open loop with a constant rate.
 fn make_open_loop(workload: &mut Workload, rate: f64) -> Result<(), SuiteError> {
     let name = &workload.name;
-    let default_clients = Setting::Clients.definition().usual;
     let (connections, spacing) = match workload.arrival {
-        // The default number of clients was not chosen by the user, so it does not limit the
-        // connections.
-        Arrival::Closed { clients, .. } if default_clients == Some(Value::Count(clients)) => {
-            (AS_NEEDED, Spacing::default())
-        }
-        Arrival::Closed { clients, .. } => (clients, Spacing::default()),
+        // The clients of a closed loop set its load. As connections, they would cap the rate.
+        Arrival::Closed { .. } => (AS_NEEDED, Spacing::default()),
         Arrival::Open {
             connections,
             spacing,

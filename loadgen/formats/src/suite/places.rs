@@ -45,6 +45,10 @@ pub(super) fn check(table: &Table<'_>, sweep: &Sweep, replicas: &[usize]) -> Res
     Ok(())
 }
 
+/// The error for a slow replica without a slow disk.
+pub const NO_SLOW_DISK: &str = "--slow-replica only chooses the replica: say how slow it is with --slow-sync-time 50ms \
+    (slow_sync_time in a suite). For one distant replica, use --network world and --placement instead";
+
 /// Returns why the slow replica would be no slower than the others. A report would then claim that
 /// a slow disk costs nothing.
 fn why_not_slower(configuration: &RunSettings) -> Option<&'static str> {
@@ -63,9 +67,7 @@ fn why_not_slower(configuration: &RunSettings) -> Option<&'static str> {
         _ => {
             let has_slow_time = settings.text(Setting::SlowSyncTime).is_some();
             if !settings.is_default(Setting::SlowReplica) && !has_slow_time {
-                return Some(
-                    "slow_replica only chooses the replica: say how slow it is with slow_sync_time",
-                );
+                return Some(NO_SLOW_DISK);
             }
         }
     }

@@ -157,14 +157,14 @@ async fn read_version(binary: &Path) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&printed).into_owned())
 }
 
-/// Returns the version of another baseline that has runs in the result directory.
-fn conflicting_version(directory: &Path, baseline: &Installed) -> Option<String> {
+/// Returns another version of an installed program that has runs in the result directory.
+pub(super) fn conflicting_version(directory: &Path, program: &Installed) -> Option<String> {
     // Ignore read errors here, because the resume reports them.
     let rows = ResultDir::open(directory).ok()?.read_runs().ok()?.rows;
-    let expected = baseline.version.trim_end_matches(SAME_BUILD);
+    let expected = program.version.trim_end_matches(SAME_BUILD);
     rows.into_iter()
         .map(|(_, row): (u64, RunRow)| row)
-        .filter(|row| row.system == baseline.system)
+        .filter(|row| row.system == program.system)
         .filter_map(|row| row.system_version)
         .find(|version| version.trim_end_matches(SAME_BUILD) != expected)
 }

@@ -70,9 +70,8 @@ pub(super) fn open_suite(job: &Job) -> Result<OpenedSuite, SuiteError> {
     }
     adapt_to_hosts(job, suite);
     let configurations = suite.resolve()?;
-    checks::faults_have_writes(job, &configurations)?;
+    checks::slow_replica_has_slow_disk(&configurations)?;
     warn_of_timing(&configurations);
-    warn_of_missing_slow_disk(&configurations);
     Ok(opened)
 }
 
@@ -111,21 +110,6 @@ fn warn_of_timing(configurations: &[RunSettings]) {
     }
     for warning in warnings {
         say!("warning: {warning}");
-    }
-}
-
-/// Warns if a slow replica is chosen, but nothing makes it slow.
-fn warn_of_missing_slow_disk(configurations: &[RunSettings]) {
-    let is_given = |setting| {
-        configurations
-            .iter()
-            .any(|settings| settings.extra_settings.text(setting).is_some())
-    };
-    if is_given(Setting::SlowReplica) && !is_given(Setting::SlowSyncTime) {
-        say!(
-            "warning: --slow-replica has no effect without a slow disk, such as --slow-sync-time 50ms. \
-             --rtt delays every link; for one distant replica, see --network world and --placement"
-        );
     }
 }
 

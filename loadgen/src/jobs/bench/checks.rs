@@ -4,38 +4,28 @@ use std::collections::BTreeSet;
 
 use telegraft_cluster::say;
 use telegraft_formats::places::Places;
-use telegraft_formats::suite::{RunSettings, SuiteError};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::suite::{NO_SLOW_DISK, RunSettings, SuiteError};
 use telegraft_formats::systems::Promise;
-use telegraft_formats::workload::{Tls, Workload};
+use telegraft_formats::workload::Tls;
 
 use super::Job;
 use crate::faults::quorum;
-use crate::jobs::descriptors::forwarding::{self, may_write};
+use crate::jobs::descriptors::forwarding;
 use crate::jobs::descriptors::{self, SERVER_RESERVE};
 use crate::jobs::run::PlannedRun;
 use crate::jobs::{JobError, recordings};
 
-/// Refuses `--fault` for a workload without writes. Faults in a file only get a warning, because
-/// earlier versions accepted such files.
-pub(super) fn faults_have_writes(
-    job: &Job,
-    configurations: &[RunSettings],
-) -> Result<(), SuiteError> {
-    let unmeasurable = configurations
-        .iter()
-        .map(|settings| &settings.workload)
-        .find(|workload| !workload.faults.is_empty() && !may_write(workload));
-    let Some(Workload { name, .. }) = unmeasurable else {
-        return Ok(());
+/// Refuses a slow replica that no run makes slow.
+pub(super) fn slow_replica_has_slow_disk(configurations: &[RunSettings]) -> Result<(), SuiteError> {
+    let is_given = |setting| {
+        configurations
+            .iter()
+            .any(|settings| settings.extra_settings.text(setting).is_some())
     };
-    let why = format!(
-        "workload {name} has no writes, so its write outage is 0 ms after any fault: \
-         choose one with writes, such as read-heavy"
-    );
-    if job.has_fault_option {
-        return Err(SuiteError::Override(format!("--fault: {why}")));
+    if is_given(Setting::SlowReplica) && !is_given(Setting::SlowSyncTime) {
+        return Err(SuiteError::Override(NO_SLOW_DISK.to_owned()));
     }
-    say!("warning: {why}");
     Ok(())
 }
 

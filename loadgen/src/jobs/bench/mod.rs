@@ -90,8 +90,6 @@ pub struct Job {
     pub resume: Option<PathBuf>,
     /// Whether a resume also repeats the runs whose audit was not possible.
     pub repeat_unaudited: bool,
-    /// Whether the faults come from `--fault`, and not from the workloads' files.
-    pub has_fault_option: bool,
     /// The file that the operations are recorded in. The suite must have one run only.
     pub record: Option<PathBuf>,
     /// Whether to show no progress on stderr.
@@ -144,6 +142,8 @@ pub struct SuiteTotals {
     pub lost_host: Option<String>,
     /// Whether a run has filled the disk, which has interrupted the suite: exit code 1.
     pub has_full_disk: bool,
+    /// Whether a user's program has changed, which has interrupted the suite: exit code 1.
+    pub has_changed_program: bool,
     /// Lines for the terminal that the report does not have, such as findings of audits.
     pub notes: Vec<String>,
 }

@@ -188,6 +188,12 @@ impl RunList {
                     totals.add_failure(failure, context, &progress)?;
                     totals.notes.push(error.to_string());
                 }
+                // This is no error of the job, so that the earlier runs get their report and verdict.
+                Err(error @ JobError::ProgramChanged { .. }) => {
+                    totals.notes.push(format!("telegraft: {error}"));
+                    totals.has_changed_program = true;
+                    totals.interrupted = true;
+                }
                 Err(error) => return Err(error),
             }
             totals.interrupted |= context.stop.is_stopped();

@@ -48,7 +48,7 @@ pub(super) async fn interrupted_suite(
 
     let stored = StoredRuns::read(directory, &plan, job).map_err(resume_error)?;
     plan.finished.clone_from(&stored.finished);
-    check_spreading(&plan, job, directory).await?;
+    check_comparability(&plan, job, &stored.results).await?;
     let results = stored.make_room(&plan, job).map_err(resume_error)?;
     let machines = Arc::new(Machines::new(None));
     let mut context = JobContext::new(machines, results, nonce, stop.clone(), job.quiet);
@@ -56,10 +56,21 @@ pub(super) async fn interrupted_suite(
     // Only the runs that are left need their hosts and programs.
     if !plan.ids_left().is_empty() {
         if !plan.finished.is_empty() {
-            system_files::warn_of_changes(directory, &user_systems);
+            system_files::expect_recorded_builds(&context, &user_systems)?;
             restore_connection_counts(&context.results, &mut plan.runs)?;
         }
         (context.machines, installed) = programs::prepare(job, &mut plan, stop).await?;
+        for program in &installed {
+            if let Some(earlier) = baseline::conflicting_version(directory, program) {
+                let change = format!(
+                    "{}: {} → {}",
+                    program.system,
+                    printable(&earlier),
+                    program.version
+                );
+                return Err(resume_error(ResumeError::OtherEnvironment(vec![change])));
+            }
+        }
         if let Some(baseline) = baseline {
             installed.push(baseline);
         }
@@ -131,12 +142,20 @@ fn read_stored_suite(
     Ok((nonce, overrides))
 }
 
-/// Refuses to add runs with spread times to runs that had bursts.
-async fn check_spreading(plan: &Plan, job: &Job, directory: &Path) -> Result<(), JobError> {
+/// Refuses to add runs that would not be trials of the finished ones: runs with spread times after
+/// runs with bursts, and runs on another machine or build.
+async fn check_comparability(plan: &Plan, job: &Job, results: &ResultDir) -> Result<(), JobError> {
+    let directory = results.path();
     let left = plan
         .runs_left()
         .map(|run| (&run.settings.workload, run.replay.as_ref()));
-    let checked = Replayed::from_runs(left).check_spreading(directory);
+    let mut checked = Replayed::from_runs(left).check_spreading(directory);
+    if checked.is_ok() && !plan.finished.is_empty() && !plan.ids_left().is_empty() {
+        checked = check_environment(job, results).map_err(|reason| JobError::Resume {
+            directory: directory.to_owned(),
+            reason,
+        });
+    }
     // With a precision, the plan also has runs that may never be needed.
     if checked.is_err()
         && let Some(rounds) = plan.rounds
@@ -147,6 +166,36 @@ async fn check_spreading(plan: &Plan, job: &Job, directory: &Path) -> Result<(),
         return Ok(());
     }
     checked
+}
+
+/// Refuses another build, and another machine unless a host generates the load. Hosts may be
+/// replaced, because a lost one may never return.
+fn check_environment(job: &Job, results: &ResultDir) -> Result<(), ResumeError> {
+    // `record_environment` reports an unreadable file.
+    let Ok(previous) = latest_environment(results) else {
+        return Ok(());
+    };
+    let current = Environment::describe(results.path(), &job.build)?;
+    let mut differences = previous.build_differences(&current);
+    if job
+        .hosts
+        .as_ref()
+        .is_none_or(|hosts| hosts.generators() == 0)
+    {
+        differences.extend(previous.machine_differences(&current));
+    }
+    if differences.is_empty() {
+        return Ok(());
+    }
+    let differences = differences.iter().map(|text| printable(text));
+    Err(ResumeError::OtherEnvironment(differences.collect()))
+}
+
+/// Reads the machine and the build of the last start or resume.
+fn latest_environment(results: &ResultDir) -> Result<Environment, ResultsError> {
+    let first = results.read_environment()?;
+    let later = results.read_later_environments()?.pop();
+    Ok(later.map_or(first, |later| later.environment))
 }
 
 /// The runs in a locked result directory. Reading them changes nothing, so a resume can still be
@@ -266,26 +315,28 @@ fn restore_connection_counts(
     Ok(())
 }
 
-/// Records the machine and the build that measure the missing runs. Warns the user if they differ
-/// from those of the finished runs.
+/// Records the machine and the build that measure the missing runs. After [`check_environment`],
+/// only a machine's name or the generator's host can differ from those of the finished runs.
 fn record_environment(
     results: &ResultDir,
     current: &Environment,
     plan: &Plan,
 ) -> Result<(), ResultsError> {
-    if plan.finished.is_empty() && !results.path().join("environment.json").exists() {
+    // Without finished runs, no result depends on the earlier machine.
+    if plan.finished.is_empty() {
         return results.write_environment(current);
     }
-    let previous = results.read_environment().and_then(|first| {
-        let later = results.read_later_environments()?.pop();
-        Ok(later.map_or(first, |later| later.environment))
-    });
-    match previous.map(|previous| previous.differences(current)) {
-        Ok(differences) if differences.is_empty() => return Ok(()),
-        Ok(differences) => say!(
-            "The suite is resumed on another machine or with another build. Do not compare the earlier runs with the new ones:\n  {}",
-            differences.join("\n  ")
-        ),
+    match latest_environment(results) {
+        Ok(previous) if previous.differences(current).is_empty() => return Ok(()),
+        Ok(previous) => {
+            let changes = previous.machine_differences(current);
+            if !changes.is_empty() {
+                say!(
+                    "The load now comes from another host. Do not compare the earlier runs with the new ones:\n  {}",
+                    changes.join("\n  ")
+                );
+            }
+        }
         Err(error) => say!("The machine and build of the finished runs are unknown: {error}"),
     }
     results.add_environment(&LaterEnvironment {

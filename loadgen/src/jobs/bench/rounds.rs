@@ -186,6 +186,7 @@ impl SuiteTotals {
         self.has_failed_check |= round.has_failed_check;
         self.interrupted |= round.interrupted;
         self.has_full_disk |= round.has_full_disk;
+        self.has_changed_program |= round.has_changed_program;
         self.notes.extend(round.notes);
     }
 }

@@ -95,7 +95,7 @@ impl Runner {
             audited.facts.has_full_disk =
                 full_disk::has_disturbed(run, audited, &launcher.urls()).await;
             let builds = lock(&self.context.builds);
-            audited.facts.program_hash = builds.get(&run.settings().system).map(Build::hash);
+            audited.facts.program_hash = builds.get(&run.settings().system).map(|build| build.hash);
         }
         if let Some(audited) = &mut audited
             && let Some(first_leader) = first_leader
@@ -142,28 +142,34 @@ impl Runner {
             return Ok(None);
         };
         let launcher = started.map_err(|error| self.start_error(planned, error))?;
-        if let Some(files) = program_files {
-            self.note_build(planned, files, progress).await;
+        if let Some(files) = program_files
+            && let Err(error) = self.check_build(planned, files).await
+        {
+            let _ = launcher.kill_all().await;
+            let _ = fs::remove_dir_all(data_dir);
+            return Err(error);
         }
         Ok(Some(launcher))
     }
 
-    /// Notes the build with which a user's program has just started, and warns if it is a new one.
-    async fn note_build(&self, planned: &PlannedRun, files: ProgramFiles, progress: &Progress) {
+    /// Checks that a user's program has just started with the build of its earlier runs.
+    async fn check_build(&self, planned: &PlannedRun, files: ProgramFiles) -> Result<(), JobError> {
         let system = planned.settings.system;
-        let previous = lock(&self.context.builds)
-            .remove(&system)
-            .unwrap_or_default();
-        let (build, previous) =
-            blocking(move || (Build::after_start(files, &previous), previous)).await;
-        if let Some(path) = build.changed_file(&previous) {
-            progress.done(&format!(
-                "⚠ {} has changed, so {} and the later runs measure another build of {system}",
-                printable(&path.to_string_lossy()),
-                planned.id
-            ));
+        let earlier = lock(&self.context.builds).get(&system).cloned();
+        let known = earlier.clone().unwrap_or_default();
+        let build = blocking(move || Build::after_start(files, &known)).await;
+        if let Some(earlier) = earlier
+            && earlier.hash != build.hash
+        {
+            let changed = match build.changed_file(&earlier) {
+                Some(path) => printable(&path.to_string_lossy()),
+                None => format!("the program of {system}"),
+            };
+            let run_id = planned.id.clone();
+            return Err(JobError::ProgramChanged { run_id, changed });
         }
         lock(&self.context.builds).insert(system, build);
+        Ok(())
     }
 
     /// Stops the cluster that was started in `data_dir`, and writes the results of its last run.

@@ -160,6 +160,7 @@ async fn interleave(job: Job, sizes: &[usize], stop: &Stop) -> Result<SizeResult
     let directory = parent.path().to_owned();
     let unused_latency_dir = directory.join("latency");
     fs::remove_dir(&unused_latency_dir).map_err(ResultsError::io("remove", &unused_latency_dir))?;
+    let builds = Arc::default();
     let mut contexts = Vec::new();
     let mut results: Vec<SearchResult> = Vec::new();
     'rounds: for round in 1..=job.repeats {
@@ -174,11 +175,12 @@ async fn interleave(job: Job, sizes: &[usize], stop: &Stop) -> Result<SizeResult
             }
             if round == 1 {
                 let out = directory.join(format!("replicas-{replicas}"));
-                contexts.push(
-                    configuration
-                        .create_context(&job, Arc::clone(&machines), Some(&out), stop)
-                        .await?,
-                );
+                let mut context = configuration
+                    .create_context(&job, Arc::clone(&machines), Some(&out), stop)
+                    .await?;
+                // All sizes must measure the same build of a user's program.
+                context.builds = Arc::clone(&builds);
+                contexts.push(context);
             }
             let mut outcome = configuration.search_until(round, &contexts[index]).await?;
             let has_stopped = outcome.found.is_none();

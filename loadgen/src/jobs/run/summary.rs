@@ -2,7 +2,7 @@
 
 use telegraft_formats::results::cause::{Cause, audit_advice, why_invalid};
 use telegraft_formats::results::{LatencyUs, RunLine, Word as _};
-use telegraft_formats::workload::Share;
+use telegraft_formats::workload::{Kind, Share};
 use telegraft_generator::audit;
 
 use super::outage::Outage;
@@ -51,7 +51,11 @@ pub(crate) fn summary(run: &Run, result: &RunResult) -> String {
             times.due()
         ));
     }
-    if let Some(outage) = Outage::find(audited) {
+    let total = &audited.measured.collected.total;
+    let has_writes = Kind::ALL
+        .iter()
+        .any(|kind| kind.is_write() && total[kind.index()].due() > 0);
+    if has_writes && let Some(outage) = Outage::find(audited) {
         let bound = if outage.permanent_from_ms.is_some() {
             "more than "
         } else {

@@ -143,15 +143,6 @@ fn date(numbers: [i16; 3], order: DateOrder) -> Option<Date> {
     Date::new(year, month.try_into().ok()?, day.try_into().ok()?).ok()
 }
 
-/// The order in which the dates of a file were read.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct ChosenOrder {
-    pub(super) order: DateOrder,
-    /// Whether all dates would also be valid with the year first, and would then give different
-    /// times.
-    pub(super) year_may_be_first: bool,
-}
-
 /// The first row that has a date.
 struct FirstDate {
     line: u64,
@@ -172,8 +163,8 @@ pub(super) struct OrderSearch {
     first: Option<FirstDate>,
     /// The dates that had several possible readings, each with the index of its step.
     provisional: Vec<(u32, WrittenDate)>,
-    /// For each of a date's three positions, a bit set of the values below 128 that occurred there.
-    seen_values: [u128; 3],
+    /// Whether all operations have the same date.
+    is_one_day: bool,
 }
 
 impl OrderSearch {
@@ -187,7 +178,7 @@ impl OrderSearch {
             skipped_row_orders: Some(DateOrderSet::filter(|_| true)),
             first: None,
             provisional: Vec::new(),
-            seen_values: [0; 3],
+            is_one_day: true,
         }
     }
 
@@ -224,9 +215,7 @@ impl OrderSearch {
             let step = u32::try_from(step).expect("the steps are bounded");
             self.provisional.push((step, date));
         }
-        for (seen_values, number) in self.seen_values.iter_mut().zip(date.numbers) {
-            *seen_values |= 1_u128.unbounded_shl(number.unsigned_abs().into());
-        }
+        self.is_one_day &= date.numbers == first.date.numbers;
         Ok(())
     }
 
@@ -248,7 +237,7 @@ impl OrderSearch {
     pub(super) fn choose_order(
         self,
         steps: &mut [Step],
-    ) -> Result<Option<ChosenOrder>, (u64, TimeError)> {
+    ) -> Result<Option<DateOrder>, (u64, TimeError)> {
         let Some(FirstDate { line, text, .. }) = self.first else {
             return Ok(None);
         };
@@ -256,14 +245,9 @@ impl OrderSearch {
             .skipped_row_orders
             .and_then(|orders| orders.intersection(self.candidates));
         let candidates = skipped_row_orders.unwrap_or(self.candidates);
-        // Nearly every date like 28.01.24 could also begin with its year. But the day changes more
-        // often than the year, and if nothing changes, both readings give the same replay.
-        let distinct_values = self.seen_values.map(u128::count_ones);
-        let is_one_day = distinct_values == [1; 3];
-        let year_seems_last = distinct_values[0] > distinct_values[2];
-        let excludes_year_first = is_one_day || year_seems_last;
-        let likely =
-            DateOrderSet::filter(|order| !(excludes_year_first && order == DateOrder::Ymd));
+        // A date like 28.01.24 could also begin with its year, which does not change the replay of
+        // a single day.
+        let likely = DateOrderSet::filter(|order| !(self.is_one_day && order == DateOrder::Ymd));
         let remaining = candidates.intersection(likely).unwrap_or(candidates);
         let order = remaining.iter().next().expect("an order fits");
         for (step, date) in self.provisional {
@@ -275,9 +259,6 @@ impl OrderSearch {
             let due_ns = &mut steps[step as usize].due_ns;
             *due_ns = u64::try_from(i128::from(*due_ns) + shift).expect("dates begin with 1980");
         }
-        Ok(Some(ChosenOrder {
-            order,
-            year_may_be_first: remaining != candidates && !is_one_day,
-        }))
+        Ok(Some(order))
     }
 }

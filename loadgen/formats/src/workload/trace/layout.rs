@@ -17,10 +17,12 @@ const DEFAULT_NAMES: [(Meaning, &[&str]); Meaning::COUNT] = [
     (Meaning::Date, &["date"]),
     (Meaning::User, &["user", "author", "username"]),
     (Meaning::Operation, &["operation"]),
-    (Meaning::Room, &["room", "channel"]),
+    (Meaning::Room, ROOM_NAMES),
     (Meaning::Size, &["size"]),
     (Meaning::Text, &["text", "body", "message"]),
 ];
+
+const ROOM_NAMES: &[&str] = &["room", "channel"];
 
 /// The most column names in a message.
 const MAX_LISTED: usize = 40;
@@ -59,6 +61,11 @@ enum ColumnProblem {
         name = normal_name(.1)
     )]
     TwoCandidates(Meaning, String, String),
+    #[error(
+        "{0:?} may be the room: choose it with --columns room={name}, or put all messages into one room with --columns room=",
+        name = printable(&normal_name(.0))
+    )]
+    PossibleRoom(String),
 }
 
 fn join_problems(problems: &[ColumnProblem]) -> String {
@@ -79,6 +86,11 @@ fn list_names<'a>(names: impl Iterator<Item = &'a String>) -> String {
     text
 }
 
+fn mentions_room(column: &str) -> bool {
+    let column = normal_name(column);
+    ROOM_NAMES.iter().any(|word| column.contains(word))
+}
+
 /// Returns the names by which the line with the column names is recognized.
 pub(super) fn known_names(chosen: &Columns) -> Vec<String> {
     let default_names = DEFAULT_NAMES
@@ -97,8 +109,8 @@ impl Layout {
     /// the default ones.
     ///
     /// # Errors
-    /// There is no column for the time or the user, a chosen one is missing, or a meaning has two
-    /// candidates.
+    /// There is no column for the time or the user, a chosen one is missing, a meaning has two
+    /// candidates, or an unused column may be the room.
     pub(super) fn find(names: &[String], chosen: &Columns) -> Result<Layout, LayoutError> {
         let normal_names: Vec<String> = names.iter().map(|name| normal_name(name)).collect();
         let search = ColumnSearch {
@@ -126,6 +138,14 @@ impl Layout {
                 Ok(position) => layout.positions[meaning as usize] = position,
                 Err(problem) => problems.push(problem),
             }
+        }
+        if !chosen.names.contains_key(&Meaning::Room)
+            && search
+                .position(Meaning::Room, ROOM_NAMES)
+                .is_ok_and(|found| found.is_none())
+            && let Some(name) = layout.unused_names().find(|name| mentions_room(name))
+        {
+            problems.push(ColumnProblem::PossibleRoom(truncated(name)));
         }
         if !problems.is_empty() {
             let names = list_names(names.iter());
@@ -185,12 +205,15 @@ impl Layout {
 
     /// Lists the named columns that are not read; none if all are read.
     pub(super) fn ignored_columns(&self) -> Option<String> {
-        let unused = (0..self.names.len()).filter(|index| !self.positions.contains(&Some(*index)));
-        let names: Vec<&String> = unused.map(|index| &self.names[index]).collect();
-        if names.iter().all(|name| name.is_empty()) {
+        if self.unused_names().all(String::is_empty) {
             return None;
         }
-        Some(list_names(names.into_iter()))
+        Some(list_names(self.unused_names()))
+    }
+
+    fn unused_names(&self) -> impl Iterator<Item = &String> {
+        let unused = (0..self.names.len()).filter(|index| !self.positions.contains(&Some(*index)));
+        unused.map(|index| &self.names[index])
     }
 }
 

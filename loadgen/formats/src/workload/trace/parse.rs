@@ -305,14 +305,6 @@ mod tests {
     }
 
     #[test]
-    fn an_ambiguous_two_digit_year_causes_a_warning() {
-        let two_days = "time,user,room,size\n28.01.24 9:00:01,a,r,40\n29.01.24 9:00:02,a,r,40\n";
-        assert!(warnings(two_days)[0].contains("--date-order ymd"));
-        assert_eq!(warnings(&two_days.replace(".24", ".2024")), [""; 0]);
-        assert_eq!(warnings(&two_days.replace("29.", "28.")), [""; 0]);
-    }
-
-    #[test]
     fn a_time_column_superseded_by_offset_causes_a_warning() {
         let found = warnings("offset,timestamp,user,room,text\n100,1772366400,a,r,x\n");
         assert!(found[0].contains("not those in \"timestamp\""), "{found:?}");

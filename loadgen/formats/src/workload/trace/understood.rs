@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::date_order::{ChosenOrder, DateOrder};
+use super::date_order::DateOrder;
 use super::layout::Layout;
 use super::time::{Clock, OFFSET_ZERO_NS};
 use super::{MAX_SEND_BYTES, Meaning, SetUp, Trace};
@@ -29,7 +29,7 @@ pub struct Understood {
     /// The first line with a quoted field that seems to hold further rows.
     pub(super) swallowed_rows_line: Option<u64>,
     /// How the dates were read; none if all times are numbers.
-    pub(super) dates: Option<ChosenOrder>,
+    pub(super) dates: Option<DateOrder>,
     /// The number of sends whose text is longer than a message may be.
     pub(super) shortened_sends: usize,
     /// Whether the file is a recording whose last line has no line break.
@@ -208,10 +208,10 @@ impl Understood {
         if self.layout.position(Meaning::Operation).is_none() {
             lines.push("Every row is a send.".to_owned());
         }
-        if let Some(dates) = self.dates
-            && dates.order != DateOrder::Ymd
+        if let Some(order) = self.dates
+            && order != DateOrder::Ymd
         {
-            lines.push(format!("The dates are read as {}.", dates.order.in_words()));
+            lines.push(format!("The dates are read as {}.", order.in_words()));
         }
         let skipped = self.without_user.describe_missing(Meaning::User);
         let skipped = skipped.as_deref().unwrap_or("no rows");
@@ -258,16 +258,6 @@ impl Understood {
             warnings.push(format!(
                 "a quote in line {line} makes one field of several lines, and some of them look like rows. They count as \
                  text of that field"
-            ));
-        }
-        if let Some(dates) = self.dates
-            && dates.year_may_be_first
-        {
-            let order = dates.order;
-            warnings.push(format!(
-                "the years have two digits, and the dates are read as {}. --date-order {order} confirms that, and \
-                 --date-order ymd reads the year first",
-                order.in_words()
             ));
         }
         if self.clock == Clock::Offset

@@ -106,7 +106,7 @@ fn a_rate_makes_every_workload_an_open_loop() {
     };
     let original = load_suite("original", &overrides).unwrap();
     assert_eq!(original.workloads[0].arrival, open(100, Spacing::Constant));
-    assert_eq!(original.workloads[5].arrival, open(100, Spacing::Poisson));
+    assert_eq!(original.workloads[5].arrival, open(0, Spacing::Poisson));
 }
 
 #[test]
