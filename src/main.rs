@@ -41,6 +41,8 @@ mod publish;
 mod query;
 mod retention;
 mod runtime;
+#[cfg(test)]
+mod source_hash;
 mod timing;
 mod tracing_setup;
 mod user_table;

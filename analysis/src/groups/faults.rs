@@ -73,7 +73,8 @@ pub(crate) fn any_lost_quorum(group: &Group<'_>) -> bool {
 /// Whether no valid trial had an outage for certain, and the gap of one could not be judged.
 pub(crate) fn has_unknown_outage(group: &Group<'_>) -> bool {
     let outages = group.per_trial(Run::outage);
-    outages.len() < group.per_trial(Run::gap_after_faults_ms).len()
+    group.has_writes()
+        && outages.len() < group.per_trial(Run::gap_after_faults_ms).len()
         && outages.iter().all(|outage| outage.ms == 0.0)
 }
 

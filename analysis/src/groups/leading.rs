@@ -12,7 +12,7 @@ impl Group<'_> {
     pub(crate) fn leading_metric(&self) -> Metric {
         if self.has_elections() {
             Metric::ElectionTime
-        } else if self.has(Metric::Outage) {
+        } else if self.has(Metric::Outage) && self.has_writes() {
             Metric::Outage
         } else if self.has(Metric::DeliveryLatency) {
             Metric::DeliveryLatency
@@ -29,6 +29,11 @@ impl Group<'_> {
         } else {
             Metric::AchievedPerS
         }
+    }
+
+    /// Whether any run has writes, and so can show an outage.
+    pub(crate) fn has_writes(&self) -> bool {
+        self.runs.iter().any(|run| run.has_writes())
     }
 
     /// Whether any run, valid or not, measured a metric. The gap after a fault counts as an outage

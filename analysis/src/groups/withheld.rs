@@ -30,6 +30,8 @@ pub(crate) enum Withheld {
     UnpolledTail,
     #[strum(to_string = "no gap in writes was measured before the fault")]
     NoOrdinaryGap,
+    #[strum(to_string = "the workload has no writes")]
+    NoWrites,
     #[strum(to_string = "only the metrics of Telegraft's own replicas are scraped")]
     SystemNotScraped,
 }
@@ -107,7 +109,14 @@ fn why_withheld_in(run: &Run, op: &Op, metric: Metric) -> Option<Withheld> {
             Withheld::UnknownSizes,
         ),
         Metric::AchievedPerS => (run.row(op).is_some(), Withheld::UnpolledTail),
-        Metric::Outage => (run.gap_after_faults_ms().is_some(), Withheld::NoOrdinaryGap),
+        Metric::Outage => (
+            run.gap_after_faults_ms().is_some(),
+            if run.has_writes() {
+                Withheld::NoOrdinaryGap
+            } else {
+                Withheld::NoWrites
+            },
+        ),
         _ => return None,
     };
     has_raw_data.then_some(reason)

@@ -4,8 +4,10 @@ pub(crate) mod maintenance;
 
 use std::collections::BTreeSet;
 
-use telegraft_formats::results::{ArrivalModel, EventKind, FaultRow, Measurement, OrOther};
-use telegraft_formats::workload::{FaultAction, FaultTarget};
+use telegraft_formats::results::{
+    ArrivalModel, EventKind, FaultRow, Measurement, Operation, OrOther,
+};
+use telegraft_formats::workload::{FaultAction, FaultTarget, Kind};
 
 use super::op::SEND;
 use super::run::{Run, known_us};
@@ -154,13 +156,16 @@ impl Run {
         outages.max_by(|a, b| a.delay_ms.total_cmp(&b.delay_ms))
     }
 
-    /// Decides whether the gap after some faults is an outage. Returns `None` if there is nothing
-    /// to compare it with.
+    /// Decides whether the gap after some faults is an outage. Returns `None` if the run has no
+    /// writes, or nothing to compare the gap with.
     fn judge_gap<'f>(
         &self,
         gap_ms: f64,
         mut faults: impl Iterator<Item = &'f RunFault> + Clone,
     ) -> Option<Outage> {
+        if !self.has_writes() {
+            return None;
+        }
         let is_unended = faults.clone().any(|fault| fault.is_unended);
         let is_late = faults.clone().any(|fault| fault.late_outage().is_some());
         // A stall before the fault must not hide the loss of a leader.
@@ -191,6 +196,16 @@ impl Run {
             let median_ms = known_us(sends.response_p50_us)? as f64 / 1e3;
             (sends.arrival == ArrivalModel::Closed).then_some(median_ms)
         })
+    }
+
+    /// Whether the load had writes. Otherwise it cannot show an outage.
+    pub(crate) fn has_writes(&self) -> bool {
+        let mut kinds = self.rows.iter().filter_map(|row| match row.op.known()? {
+            Operation::Kind(kind) => Some(kind),
+            Operation::All => None,
+        });
+        // A spreadsheet may have left only the row of all operations.
+        kinds.clone().next().is_none() || kinds.any(Kind::is_write)
     }
 
     pub(crate) fn lost_leader(&self) -> bool {

@@ -157,10 +157,11 @@ impl Run {
     }
 
     /// The index of the first directory in which the system had the same code on an equal machine.
-    /// Only runs with equal indexes are pooled or put on one curve. The files do not record the
-    /// code of a user's program, so it may differ in each directory.
+    /// Only runs with equal indexes are pooled or put on one curve. The files record neither the
+    /// code of a user's program nor how an external cluster was started, so these may differ in
+    /// each directory.
     pub(crate) fn pool(&self) -> usize {
-        if has_system_file(self.config()) {
+        if has_system_file(self.config()) || self.is_external() {
             self.source
         } else {
             self.machine_and_build

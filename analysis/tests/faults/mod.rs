@@ -3,6 +3,7 @@
 mod comparisons;
 mod lag;
 mod membership;
+mod no_writes;
 mod old_results;
 mod rare_writes;
 mod several_trials;

@@ -263,6 +263,26 @@ fn set_nonce(path: &Path, nonce: &str) {
     fs::write(&suite, text.replace("5f3a", nonce)).unwrap();
 }
 
+#[test]
+fn loads_in_separate_directories_are_not_trials_of_each_other() {
+    let dir = tempfile::tempdir().unwrap();
+    write_shard(&dir.path().join("near"), UNSHARDED);
+    let half = ShardFixture {
+        shard_count: 2,
+        ..UNSHARDED
+    };
+    write_shard(&dir.path().join("far"), half);
+    set_nonce(&dir.path().join("far"), "0001");
+    let rows = crate::query::table(&crate::query::query(dir.path()), "", "", "throughput");
+    let mut rates: Vec<f64> = rows
+        .iter()
+        .map(|row| row["ops_per_s"].as_f64().unwrap())
+        .collect();
+    rates.sort_by(f64::total_cmp);
+    assert_eq!(rates.len(), 2, "{rows:?}");
+    assert!((rates[1] / rates[0] - 2.0).abs() < 0.02, "{rates:?}");
+}
+
 /// Trials from several directories are pooled, unless they come from different machines or
 /// builds.
 #[test]

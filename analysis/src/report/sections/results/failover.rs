@@ -35,6 +35,9 @@ const OUTAGES_CAPTION: &str = " *Outages*: the trials in which a failed leader h
 const UNKNOWN_CAPTION: &str =
     " A trial is left out if no gap was measured before the fault, so that its outage is unknown.";
 
+/// Follows the caption if a workload only reads.
+const NO_WRITES_CAPTION: &str = " A workload without writes cannot show an outage.";
+
 /// Follows a gap that could not be judged.
 pub(crate) const UNKNOWN_OUTAGE: &str =
     "No gap was measured before the fault, so the outage is unknown.";
@@ -179,10 +182,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         .any(|group| mean_of(group, Measurement::NewLeaderMs).is_some());
     let has_trials_without_outage = groups
         .iter()
-        .any(|group| trials_with_outage(group) < group.included_runs.len());
-    let has_unknown = groups
-        .iter()
-        .any(|group| trial_outages_ms(group).len() < group.included_runs.len());
+        .any(|group| group.has_writes() && trials_with_outage(group) < group.included_runs.len());
+    let has_unknown = groups.iter().any(|group| {
+        group.has_writes() && trial_outages_ms(group).len() < group.included_runs.len()
+    });
+    let lacks_writes = groups.iter().any(|group| !group.has_writes());
     let has_catch_ups = groups.iter().any(|group| group.has(Metric::CatchUp));
     let caption = [
         CAPTION,
@@ -200,6 +204,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             ""
         },
         if has_unknown { UNKNOWN_CAPTION } else { "" },
+        if lacks_writes { NO_WRITES_CAPTION } else { "" },
         if has_catch_ups { CATCH_UP_CAPTION } else { "" },
     ]
     .concat();
@@ -241,7 +246,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let most_trials = groups.iter().map(|group| group.included_runs.len()).max();
     let keeps_interval = has_trials_without_outage && most_trials >= Some(stats::MIN_TRIALS);
     table.without_columns(|column, cells| match column.key.as_ref() {
-        "failover_ms" if has_unknown => false,
+        "failover_ms" if has_unknown || lacks_writes => false,
         "failover_95_ms" if keeps_interval => false,
         "failover_trials_ms" if has_unknown && most_trials > Some(1) => false,
         _ => are_unknown(cells),
@@ -262,11 +267,13 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 }
 
 /// Returns the sets of [`with_faults`] without stress runs, and without configurations that have no
-/// valid trial.
+/// writes or no valid trial.
 fn measured_sets<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let mut sets = with_faults(context);
     for set in &mut sets {
-        set.retain(|group| !group.is_stress() && !trial_gaps_ms(group).is_empty());
+        set.retain(|group| {
+            !group.is_stress() && group.has_writes() && !trial_gaps_ms(group).is_empty()
+        });
     }
     sets.retain(|set| !set.is_empty());
     sets

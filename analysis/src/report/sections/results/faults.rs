@@ -151,7 +151,8 @@ fn fault_row(group: &Group<'_>, trials: &[FaultTrial<'_>]) -> Vec<Cell> {
         mean_cell(&outages_ms, is_bound),
         interval.only_if(!is_bound),
         cells::range(&outages_ms).only_if(!is_bound),
-        mean_cell(&in_all(trials, |trial| trial.fault.gap_ms), is_bound),
+        mean_cell(&in_all(trials, |trial| trial.fault.gap_ms), is_bound)
+            .only_if(group.has_writes()),
         mean_cell(&in_all(trials, |trial| trial.fault.new_leader_ms), false),
         mean_cell(&in_all(trials, |trial| Some(trial.catch_up?.ms)), is_behind),
         election_timeout_ms(group.config())
