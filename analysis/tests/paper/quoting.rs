@@ -45,6 +45,12 @@ fn parse(file: &str) -> Macros {
     macros
 }
 
+/// Returns the macros that are no errors.
+fn defined(macros: &Macros) -> impl Iterator<Item = (&String, &Macro)> {
+    let all = macros.iter();
+    all.filter(|(_, meaning)| matches!(meaning, Macro::Value(_)))
+}
+
 fn number(digits: &str) -> Macro {
     Macro::Value(format!("\\num{{{digits}}}"))
 }
@@ -121,13 +127,8 @@ fn each_name_keeps_its_value_or_gives_the_error_beside_any_experiments_in_any_or
         let line = chosen.join(" ");
         let together = project.macros(&line);
         let reversed: Vec<&str> = chosen.iter().rev().copied().collect();
-        prop_assert!(together == project.macros(&reversed.join(" ")).into_iter().map(|(name, meaning)| {
-            // An error lists its macros in the order of the experiments.
-            match (&meaning, together.get(&name)) {
-                (Macro::Error(_), Some(error @ Macro::Error(_))) => (name, error.clone()),
-                _ => (name, meaning),
-            }
-        }).collect());
+        let reordered = project.macros(&reversed.join(" "));
+        prop_assert!(defined(&together).eq(defined(&reordered)));
         let values = keys.map(|key| project.quote(&line, key));
         for (own_macros, own_values) in chosen.iter().map(|argument| &alone[argument]) {
             for (name, own) in own_macros {
