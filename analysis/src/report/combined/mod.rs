@@ -144,7 +144,7 @@ pub(super) fn document(
         whole.data.sources.len()
     );
     let mut document = Document::new(title, lead.blocks);
-    let shared = shared::sections(reports, &files.tables);
+    let shared = shared::sections(reports, &summary.verdict, &files.tables);
     for section in sections.into_iter().chain(shared) {
         document.section(section);
     }

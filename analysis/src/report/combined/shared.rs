@@ -5,9 +5,11 @@ use crate::lists::{distinct, grouped_by};
 use crate::report::document::{Block, Section, Table, Text};
 use crate::report::own::OwnReport;
 
+const CONSISTENCY: &str = "consistency";
+
 /// Their anchors, with a title for all experiments.
 const SHARED: [(&str, &str); 5] = [
-    ("consistency", "Are all replicas consistent?"),
+    (CONSISTENCY, "Are all replicas consistent?"),
     ("design", "How was it measured?"),
     ("threats", "Threats to validity"),
     ("missing", "What is missing"),
@@ -30,7 +32,7 @@ pub(super) fn without(sections: &[Section]) -> Vec<Section> {
 }
 
 /// Returns the shared sections. `tables` have the rows of all experiments.
-pub(super) fn sections(reports: &[OwnReport], tables: &[Table]) -> [Section; 5] {
+pub(super) fn sections(reports: &[OwnReport], verdict: &str, tables: &[Table]) -> [Section; 5] {
     SHARED.map(|(anchor, title)| {
         let own = reports.iter().filter_map(|report| {
             let mut sections = report.document.all_sections();
@@ -40,6 +42,10 @@ pub(super) fn sections(reports: &[OwnReport], tables: &[Table]) -> [Section; 5] 
         let own: Vec<_> = own.collect();
         let mut section = Section::new(anchor, title);
         section.is_question = own.iter().any(|(_, own)| own.is_question);
+        if anchor == CONSISTENCY && !own.is_empty() {
+            // The first answer stands out, so it must cover all experiments.
+            section.blocks.push(Block::Answer(Text::plain(verdict)));
+        }
         fill(&mut section, &own, reports.len(), tables);
         section
     })
