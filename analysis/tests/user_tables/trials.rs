@@ -157,7 +157,11 @@ fn a_failed_run_marks_its_row_and_its_zeros_are_left_out() {
         assert_eq!(column(&rows, "ops_per_s"), "99 85 55 -", "{lines}");
         assert_eq!(column(&rows, "p99_ms"), "2 9 12 -");
         assert_eq!(are_flagged(&rows), [false, true, true, true]);
-        assert_eq!(column(summary(&report(&[path])), "trials"), "1 2 2 0");
+        let paths = [path];
+        assert_eq!(column(summary(&report(&paths)), "trials"), "1 2 2 0");
+        let report = ForeignReport::of_tables(&paths, &Choices::default());
+        let text = report.unwrap().terminal();
+        assert!(text.lines().any(|line| line.starts_with("7 ")), "{text}");
     }
     let all_failed = query(&write(dir.path(), "status,tps failed,0 failed,0"));
     assert!(refusal(&all_failed).contains("no run has a result"));

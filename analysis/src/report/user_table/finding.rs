@@ -11,6 +11,7 @@ use crate::lists::{capitalized, grouped_by, join_non_empty, text_if};
 use crate::report::document::text::one_line;
 use crate::report::document::{Cell, MARK};
 use crate::report::wording::effects::{self, Comparison};
+use crate::report::wording::phrases::pluralize;
 use crate::stats::Estimate;
 
 /// The most settings whose effect has a sentence. The table of effects has all.
@@ -100,9 +101,18 @@ fn values(measure: &Measure<'_>, points: &[Point]) -> String {
         Meaning::Rate | Meaning::Latency => format!("The {}", measure.name),
         _ => format!("The {} latency", measure.name),
     };
+    let shown = |point: &Point| measure.units.cells(point.estimate)[0].shown();
     match known[..] {
         [] => format!("{name} is unknown, because no request succeeded."),
         [only] => format!("{name} is {}.", quoted(measure, only, true)),
+        [lowest, .., highest] if shown(lowest) == shown(highest) => {
+            let common = Point {
+                subject: pluralize(known.len(), "configuration"),
+                is_marked: known.iter().any(|point| point.is_marked),
+                estimate: lowest.estimate,
+            };
+            format!("{name} is {}.", quoted(measure, &common, false))
+        }
         [lowest, .., highest] => format!(
             "{name} ranges from {} to {}.",
             quoted(measure, lowest, false),

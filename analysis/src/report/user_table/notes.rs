@@ -469,7 +469,7 @@ fn merged_rows_note(table: &RunTable) -> Option<Text> {
         .columns
         .iter()
         .filter(may_be_setting)
-        .filter(|column| column.varies_in(&table.configurations))
+        .filter(|column| column.varies_in(&table.configurations) && !column.names_failed_runs())
         .collect();
     // The likeliest setting comes first: it has the fewest values, and text rather than numbers.
     differing.sort_by_cached_key(|column| {

@@ -220,23 +220,17 @@ impl<'t> Builder<'t> {
         }
     }
 
-    /// Gives the cells of a column the doubts of their rows.
+    /// Gives the cells of a column the doubts of their rows. If all runs of a row have failed, its
+    /// dash is marked too, so that readers still see the row.
     fn mark(&mut self, position: usize) {
-        for (line, doubts) in zip(&mut self.table.rows, &self.doubts) {
-            line[position] = line[position].clone().with_doubts(doubts.clone());
+        for (at, rows) in self.source.configurations.iter().enumerate() {
+            let cell = &mut self.table.rows[at][position];
+            let marked = cell.clone().marked_if(self.source.trials(rows) == 0);
+            *cell = marked.with_doubts(self.doubts[at].clone());
         }
     }
 
     fn finish(mut self) -> Table {
-        // A row without a run has only dashes, which carry no doubts. So its count has them.
-        if let Some(position) = self.table.position("trials") {
-            for (at, rows) in self.source.configurations.iter().enumerate() {
-                if self.source.trials(rows) == 0 {
-                    let count = &mut self.table.rows[at][position];
-                    *count = count.clone().with_doubts(self.doubts[at].clone());
-                }
-            }
-        }
         self.table.command = command(self.view, self.metrics);
         self.table.without_empty_columns()
     }

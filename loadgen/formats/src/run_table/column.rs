@@ -190,6 +190,7 @@ impl Column {
             _ if self.is_constant() => "constant".to_owned(),
             _ if self.basis == Basis::Repeats => "not used, as it repeats others".to_owned(),
             _ if self.basis == Basis::Outcome => "outcome".to_owned(),
+            (Meaning::Ignore, _) if self.names_failed_runs() => "outcome".to_owned(),
             _ if self.is_other_metric() => "other metric".to_owned(),
             (Meaning::Ignore, _) => "not used".to_owned(),
             _ if self.is_from_path => format!("{meaning}, from the paths"),

@@ -87,7 +87,7 @@ impl Column {
     }
 
     /// Whether the column is named like an outcome, and says that a run failed. It is no setting.
-    pub(super) fn names_failed_runs(&self) -> bool {
+    pub fn names_failed_runs(&self) -> bool {
         self.has_text() && self.words().has(OUTCOME_NAMES) && !self.failed_runs().is_empty()
     }
 }
