@@ -238,11 +238,11 @@ fn highest_rates(context: &Context<'_>) -> Option<Finding> {
         anchor: "speed",
         content: Content::Answer {
             topic: "the highest rate",
-            full: capacity::without_disturbances(context, Form::Full)?,
-            short: capacity::without_disturbances(context, Form::Short)?,
+            full: capacity::rates(context, Form::Full)?,
+            short: capacity::rates(context, Form::Short)?,
         },
         qualifiers: qualifiers(context, &probes, &[], &[]),
-        caveats: Vec::new(),
+        caveats: capacity::definitions(context),
         marks: Marks {
             doubts: capacity::disturbances(context),
             ..Marks::default()

@@ -133,7 +133,8 @@ fn sentence(name: &str, capacity: &Capacity<'_>, is_short: bool) -> String {
 
 /// Gives the highest rate of each configuration, the SLO, and what may have distorted a rate.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let mut sentences = vec![without_disturbances(context, Form::Full)?];
+    let mut sentences = vec![rates(context, Form::Full)?];
+    sentences.extend(definitions(context));
     for same in grouped_by(disturbances(context), |doubt| doubt.subject.clone()) {
         for reason in doubts::reasons(&same) {
             sentences.push(match same[0].subject.as_str() {
@@ -157,24 +158,22 @@ pub(crate) fn disturbances(context: &Context<'_>) -> Vec<Doubt> {
     all
 }
 
-/// Gives the highest rates and the SLO. A short form lacks the precision of a stable result.
-pub(crate) fn without_disturbances(context: &Context<'_>, form: Form) -> Option<String> {
-    let Capacities {
-        configurations,
-        slo,
-        ..
-    } = Capacities::new(context);
+/// Gives the highest rates. A short form lacks the precision of a stable result.
+pub(crate) fn rates(context: &Context<'_>, form: Form) -> Option<String> {
+    let configurations = Capacities::new(context).configurations;
     let sentences = configurations
         .iter()
         .map(|(name, capacity)| sentence(name, capacity, form != Form::Full));
-    if configurations.is_empty() {
-        return None;
-    }
-    let polls = search_note(context, &context.all()).unwrap_or_default();
-    Some(join_non_empty(
-        [join_non_empty(sentences, " ") + &slo, polls],
-        " ",
-    ))
+    (!configurations.is_empty()).then(|| join_non_empty(sentences, " "))
+}
+
+/// Returns the sentences that define the rates: their SLO, and whether they count polls.
+pub(crate) fn definitions(context: &Context<'_>) -> Vec<String> {
+    let slo = Capacities::new(context).slo.trim_start().to_owned();
+    let mut sentences = vec![slo];
+    sentences.retain(|sentence| !sentence.is_empty());
+    sentences.extend(search_note(context, &context.all()));
+    sentences
 }
 
 /// Returns a probed rate with all its digits.
