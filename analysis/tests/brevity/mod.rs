@@ -154,7 +154,7 @@ fn the_first_directory_decides_the_headlines() {
         // Both suites have a workload `failover`, at different rates. So the sentence names the
         // rate of the first.
         let expected = match question {
-            Question::Failover => alone.replace(").", ") with 2,000 ops/s."),
+            Question::Failover => alone.replace("3 replicas, ", "3 replicas, 2,000 ops/s, "),
             _ => alone,
         };
         assert_eq!(both, expected);

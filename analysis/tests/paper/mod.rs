@@ -173,7 +173,7 @@ fn the_conclusions_follow_from_the_data() {
         (
             3,
             replicas(3, 930),
-            "no significant difference (95\\,\\% CI 0 to 0",
+            "a negligible difference (95\\,\\% CI 0 to 0",
         ),
         (
             3,

@@ -120,7 +120,8 @@ fn the_exam_prints_short_answers_whose_values_are_in_the_tables_of_the_page() {
     assert!(!text.contains("pooled"), "{text}");
     // The page quotes the table's estimate of the loss under CPU limits.
     let page = &draft.report().markdown;
-    let (_, limited) = page.split_once("CPU per replica, throughput is ").unwrap();
+    let (limited, _) = page.split_once(" lower with 9 (").unwrap();
+    let (_, limited) = limited.rsplit_once(", and ").unwrap();
     let loss = limited.split_whitespace().next().unwrap();
     let row = text.lines().find(|line| line.contains("cpus 0.1")).unwrap();
     assert!(row.contains(&format!("−{loss} % (")), "{text}");
@@ -256,7 +257,7 @@ fn chosen_percentiles_reach_every_format() {
         ("tables/summary.tex", "p66.67"),
         ("tables/latency.csv", "p9_9_ms,p6666_ms,p6667_ms,max_ms"),
         ("tables/latency-typical.md", "p66.67"),
-        ("tables/values.tex", "PNinePointNine}{\\num{1.00}}"),
+        ("tables/values.tex", "PNinePointNine}{\\num{1.00}"),
     ] {
         assert_order(&fs::read_to_string(paths[0].join(file)).unwrap(), &[part]);
     }

@@ -200,7 +200,10 @@ fn systems_with_unknown_names_get_a_whole_report() {
         answer(&draft, Question::Systems),
         "yours reaches 3,260 ops/s and mine 2,180",
     );
-    assert_has(answer(&draft, Question::Failover), "1,300 ms with mine");
+    assert_has(
+        answer(&draft, Question::Failover),
+        "1,300 ms (95 % CI 1,070–1,570) with mine",
+    );
     assert_eq!(
         table(&paths, "systems", &["not_used_here"])[0],
         "order, once"

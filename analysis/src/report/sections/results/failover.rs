@@ -386,10 +386,20 @@ fn outages(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<Finding> {
     if cluster.len() > 1 {
         cluster.clear();
     }
-    Some(Finding {
-        qualifiers: Qualifiers::of_part(&[cluster, common.clone()].concat(), &common),
-        ..after_faults(context, groups, &[Metric::Outage], &label)?
-    })
+    let mut all = [cluster, common.clone()].concat();
+    let mut finding = after_faults(context, groups, &[Metric::Outage], &label)?;
+    let timeouts = distinct(groups.iter().map(|group| election_timeout(group.config())));
+    if let [Some(timeout)] = &timeouts[..] {
+        // The sentence names the timeout, so it needs no note on it.
+        for row in &mut finding.marks.shown.rows {
+            row.has_own_election_timeout = true;
+        }
+        if !Setting::ElectionTimeout.differs_from_default(groups[0].config()) {
+            all.push(timeout.clone());
+        }
+    }
+    finding.qualifiers = Qualifiers::of_part(&all, &common);
+    Some(finding)
 }
 
 fn cluster(context: &Context<'_>, group: &Group<'_>) -> String {
