@@ -157,8 +157,8 @@ async fn a_report_leaves_saved_tables_alone() {
     let path = |name: &str| dir.path().join("mine-report/tables").join(name);
     let read = |name: &str| fs::read_to_string(path(name)).unwrap();
     run(&dir, "report mine.csv").await.exits_with(0);
-    // The report has a table `aggregate`, and none named `sweep`.
-    let saved = ["aggregate.tex", "aggregate.md", "sweep.tex", "sweep.csv"];
+    // The report has a table `summary`, and none named `sweep`.
+    let saved = ["summary.tex", "summary.md", "sweep.tex", "sweep.csv"];
     for name in saved {
         let command = format!("table mine.csv --out mine-report/tables/{name}");
         run(&dir, &command).await.exits_with(0);
@@ -171,7 +171,7 @@ async fn a_report_leaves_saved_tables_alone() {
     run(&dir, "report mine.csv").await.exits_with(0);
     assert_eq!(saved.map(read), before);
     assert_eq!(read("latency.md"), "my notes");
-    assert!(read("aggregate.csv").contains("123"));
+    assert!(read("summary.csv").contains("123"));
 }
 
 #[tokio::test]
