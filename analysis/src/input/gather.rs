@@ -15,6 +15,7 @@ use crate::input::{
     busy_disk, completeness, definition, drawn_runs, fault_schedule, hosts, locate,
     machine_and_build, precedence, shards,
 };
+use crate::lists::distinct;
 
 /// Returns the indexes of the runs that keep their per-second values.
 type ChooseDrawn = fn(&[&Run]) -> HashSet<usize>;
@@ -293,7 +294,9 @@ fn mark_missing_rows(opened: &mut [Directory]) {
     let missing_ops = completeness::find_missing_rows(&all_runs);
     let runs = opened.iter_mut().flat_map(|directory| &mut directory.runs);
     for (run, missing_ops) in runs.zip(missing_ops) {
-        run.missing_ops = missing_ops;
+        // The histograms may have shown others.
+        let known = missing_ops.into_iter().chain(run.missing_ops.clone());
+        run.missing_ops = distinct(known);
     }
 }
 
