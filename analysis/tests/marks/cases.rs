@@ -34,7 +34,13 @@ fn programs_get_plain_values_and_the_reason_in_the_flags() {
     let dirs = [Flaw::None, Flaw::Stall].map(|flaw| result("mine", flaw, 7_000));
     let [clean, stalled] = dirs.each_ref().map(|dir| dir.path().join("results"));
     for file in ["throughput.csv", "effects.csv", "replicas.csv"] {
-        assert_eq!(written_table(&stalled, file), written_table(&clean, file));
+        let [stalled, clean] = [&stalled, &clean].map(|path| written_table(path, file));
+        let (header, _) = clean.split_once('\n').unwrap();
+        for key in header.split(',') {
+            assert_eq!(csv_column(&stalled, key), csv_column(&clean, key));
+        }
+        let marks = csv_column(&stalled, "marked");
+        assert!(marks.iter().any(|keys| !keys.is_empty()), "{stalled}");
     }
     let [clean_json, json] = [&clean, &stalled]
         .map(|path| serde_json::from_str::<Value>(&draft(path).json().unwrap()).unwrap());

@@ -180,7 +180,10 @@ impl Case {
             paths: paths.to_vec(),
             ..query(&paths[0])
         };
-        let draft = report::draft(paths).unwrap();
+        // Directories whose workloads differ would be two experiments.
+        let named = format!("both={},{}", paths[0].display(), paths[1].display());
+        let arguments = report::Arguments::parse(&[named.into()]).unwrap();
+        let draft = report::draft_of(&arguments, &[]).unwrap();
         let json: serde_json::Value = serde_json::from_str(&draft.json().unwrap()).unwrap();
         let (table, _) = self.key.split_once('/').unwrap();
         let summary = anstream::adapter::strip_str(&draft.styled_summary("")).to_string();
@@ -300,8 +303,15 @@ const RARE_WRITES: Case = Case {
         Scenario::Fault("kill", "1420,620,true,1030,1040"),
     ],
     edit: |_| {},
-    // A lower bound has no ratio, so the summary of two configurations quotes no outage.
-    outputs: &[SavedTable, SavedPlot, ReportTable, WriteUp, Compare, Paper],
+    outputs: &[
+        SavedTable,
+        SavedPlot,
+        ReportTable,
+        Summary,
+        WriteUp,
+        Compare,
+        Paper,
+    ],
 };
 
 const CLIENT_TIMEOUT: Case = Case {
