@@ -56,7 +56,11 @@ impl Query {
                 let (table, mut messages) = table::build_with_messages(selection, layout)?;
                 let text = render(&table, layout, max_width);
                 if layout.format == TableFormat::Latex
-                    && table.markdown_with_caption().chars().any(lacks_glyph)
+                    && table
+                        .for_readers()
+                        .markdown_with_caption()
+                        .chars()
+                        .any(lacks_glyph)
                 {
                     messages.push(GLYPH_WARNING.to_owned());
                 }

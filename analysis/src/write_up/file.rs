@@ -427,7 +427,7 @@ mod tests {
             "{text}"
         );
         let quoted = format!(
-            "p99 <!-- telegraft:value latency/write-heavy/send/p99_ms from {} --><!-- /telegraft -->\n",
+            "p99 <!-- telegraft:value latency/write-heavy/send/null/p99_ms from {} --><!-- /telegraft -->\n",
             data.display()
         );
         fs::write(&file, &quoted).expect("written");

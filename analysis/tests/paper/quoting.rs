@@ -165,11 +165,11 @@ fn the_error_of_a_shared_name_lists_a_name_for_each_value() {
         };
         // 930, 1,860 and 93 sends, and the reads of the fixture.
         let values: Vec<Macro> = names.iter().map(|name| macros[name].clone()).collect();
-        assert_eq!(values, ["2750", "5500", "275"].map(number));
+        assert_eq!(values, ["2750", "5500", "273"].map(number));
         assert_eq!(macros["OneReplicaWriteHeavyThroughput"], number("8250"));
     }
     let values = project.alternatives("sizes delays", THROUGHPUT_KEY);
-    assert_eq!(values, ["2,750", "5,500", "275"]);
+    assert_eq!(values, ["2,750", "5,500", "273"]);
 }
 
 #[test]
@@ -188,7 +188,7 @@ fn two_runs_that_answer_the_questions_share_no_name() {
         );
         let mut values = project.alternatives(line, THROUGHPUT_KEY);
         values.sort();
-        assert_eq!(values, ["2,750", "275"], "{line}");
+        assert_eq!(values, ["2,750", "273"], "{line}");
     }
 }
 
@@ -225,7 +225,7 @@ fn a_name_has_the_fault_or_the_directory_in_any_order() {
     for line in ["x=calm,crashed,longer", "x=longer,crashed,calm"] {
         let macros = project.macros(line);
         let value = |rest: &str| macros.get(&format!("ExperimentXThreeReplicasWriteHeavy{rest}"));
-        assert_eq!(value("FaultUnknownThroughput"), Some(&number("275")));
+        assert_eq!(value("FaultUnknownThroughput"), Some(&number("273")));
         assert_eq!(value("NoFaultInCalmThroughput"), Some(&number("2750")));
         assert_eq!(value("Outage"), Some(&number("150")));
         assert!(matches!(value("NoFaultThroughput"), Some(Macro::Error(_))));

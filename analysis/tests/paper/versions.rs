@@ -86,10 +86,13 @@ fn versions_are_compared_by_their_interleaved_trials() {
             "(the load generator missed its schedule)",
         ),
         ("versions-figure.tex", "generated/versions.pdf"),
-        ("values.tex", "\\VersionsThroughputRatio}{\\num{4.00}}"),
         (
             "values.tex",
-            "\\OldThreeReplicasWriteHeavyThroughput}{\\num{2750}}",
+            "\\VersionsThroughputRatio}{\\num{4.00}\\TelegraftMark}",
+        ),
+        (
+            "values.tex",
+            "\\OldThreeReplicasWriteHeavyThroughput}{\\num{2750}\\TelegraftMark}",
         ),
     ] {
         assert!(

@@ -223,22 +223,21 @@ fn errors_name_the_line_and_the_known_names() {
 }
 
 #[test]
-fn a_label_with_a_warning_sign_has_a_key_with_and_without_it() {
+fn a_warning_sign_in_a_label_is_part_of_the_key_and_no_mark() {
     let columns = [Column::text("label", "label"), Column::number("n", "n", "")];
     let mut table = Table::new("t", Text::default(), &columns);
     table.row(vec![Cell::text("⚠ old"), Cell::number(Some(123.0))]);
     let mut document = document();
     document.sections[0].table(table);
     let report = Quotable::new(document);
-    for key in ["t/old/n", "t/⚠ old/n"] {
-        let kind = crate::write_up::markers::MarkerKind::Value;
-        let value = content(
-            &report,
-            kind,
-            key,
-            Path::new(""),
-            &mut |_| Ok(String::new()),
-        );
-        assert_eq!(value.unwrap().markdown, "123", "{key}");
-    }
+    let key = "t/⚠ old/n";
+    let kind = crate::write_up::markers::MarkerKind::Value;
+    let value = content(
+        &report,
+        kind,
+        key,
+        Path::new(""),
+        &mut |_| Ok(String::new()),
+    );
+    assert_eq!(value.unwrap().markdown, "123", "{key}");
 }

@@ -67,7 +67,7 @@ impl<'a> Values<'a> {
     pub(crate) fn quoted_macros(&self) -> String {
         let scope = self.scope();
         let prefix = self.prefix.as_deref().unwrap_or_default();
-        let mut comments = String::new();
+        let mut comments = Vec::new();
         for id in scope.ids() {
             let value = scope.value(id);
             if value.is_quoted
@@ -76,10 +76,12 @@ impl<'a> Values<'a> {
             {
                 let shown = value.cell.shown();
                 let mark = text_if(!value.reasons.is_empty(), "†");
-                let _ = writeln!(comments, "% \\{prefix}{name}{{}} is {shown}{mark}");
+                comments.push(format!("% \\{prefix}{name}{{}} is {shown}{mark}\n"));
             }
         }
-        comments
+        // The order of the directories must not change the file.
+        comments.sort();
+        comments.concat()
     }
 }
 
