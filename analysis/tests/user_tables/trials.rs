@@ -70,7 +70,7 @@ fn an_unclear_column_is_refused_with_advice_that_works() {
     for (lines, as_setting, as_trials) in [
         (
             "nodes,total_messages,tps 3,1000,40 3,5000,50 3,20000,60 5,1000,30 5,5000,40 5,20000,50",
-            "40 50 60 30 40 50",
+            "40 30 50 40 60 50",
             "50 40",
         ),
         ("failures,tps 0,90 1,80 2,70", "90 80 70", "80"),
@@ -81,13 +81,13 @@ fn an_unclear_column_is_refused_with_advice_that_works() {
         ),
         (
             "nodes,tps,leader_changes 3,90,0 3,60,1 3,90,0 5,70,0 5,40,3 5,70,0",
-            "90 60 70 40",
+            "90 70 60 40",
             "80 60",
         ),
         // The second count splits the trials once the first is ignored.
         (
             "nodes,tps,elections,terms 3,90,0,0 3,60,1,2 3,90,0,0 5,70,0,0 5,40,3,4 5,70,0,0",
-            "90 60 70 40",
+            "90 70 60 40",
             "80 60",
         ),
     ] {
@@ -116,9 +116,9 @@ fn ordinary_measurements_stay_metrics() {
         // A sweep with a lost trial, and one that stops early.
         (
             "nodes,lag,tps 3,0,90 3,0,92 3,10,80 5,0,70 5,50,60 5,50,62",
-            "91 80 70 61",
+            "91 70 80 61",
         ),
-        ("nodes,k,tps 3,0,90 3,1,80 5,0,70 5,2,60", "90 80 70 60"),
+        ("nodes,k,tps 3,0,90 3,1,80 5,0,70 5,2,60", "90 70 80 60"),
     ] {
         assert_eq!(
             rates(&query(&write(dir.path(), lines))),

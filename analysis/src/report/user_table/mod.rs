@@ -105,6 +105,7 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
     };
     let mut lead = Section::new("", "");
     lead.warnings(notes::warnings(table));
+    lead.list(notes::trial_advice(table));
     let effects = comparisons::compare(table, &view, &axes, &metrics);
     let compared: Vec<_> = effects.iter().map(|row| row.comparison.clone()).collect();
     let finding = finding::finding(table, &metrics, &compared);
@@ -113,7 +114,7 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
         "The table has {row_count} of {}.",
         pluralize(configuration_count(table), "configuration")
     ));
-    lead.list([vec![size], notes::trial_advice(table)].concat());
+    lead.list(vec![size]);
     let mut terminal_blocks = lead.blocks.clone();
     if let Some(aggregate) = &aggregate {
         terminal_blocks.extend(terminal_tables(aggregate));

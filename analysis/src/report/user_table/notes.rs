@@ -35,7 +35,7 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
 }
 
 /// Returns the guesses about settings that may number the trials. Each value of such a setting gets
-/// its own rows, so the advice must not stand below the table.
+/// its own rows, so the advice must precede the finding and the table.
 pub(super) fn trial_advice(table: &RunTable) -> Vec<Text> {
     guessed_columns(table)
         .filter(|guess| guess.alternative == Meaning::Trial)
