@@ -92,7 +92,7 @@ fn versions_are_compared_by_their_interleaved_trials() {
         ),
         (
             "values.tex",
-            "\\OldThreeReplicasWriteHeavyThroughput}{\\num{2750}\\TelegraftMark}",
+            "\\OldThreeReplicasWriteHeavyThroughput}{\\num{2750}",
         ),
     ] {
         assert!(

@@ -5,6 +5,7 @@ use telegraft_formats::settings::Setting;
 
 use super::names::{Configuration, Naming, Varying, has_checksum, spelled};
 use super::spelling::camel_case;
+use crate::groups::differences::repeats;
 use crate::groups::faults::{differ_in_quorum, fault_free, has_unknown_outage};
 use crate::groups::findings::Saturation;
 use crate::groups::group::{Group, ceiling};
@@ -92,7 +93,10 @@ pub(super) fn summary_rows<'a>(context: &Context<'a>) -> Vec<&'a RunLine> {
 
 /// Returns the values of each configuration, of each search, and of each sweep of rates.
 pub(super) fn blocks<'a>(context: &Context<'a>, findings: &[Finding]) -> Vec<Block<'a>> {
-    let groups = context.select(|group| !group.is_stress());
+    // Of a user's program, only one measurement of each configuration counts.
+    let is_superseded =
+        |group: &Group<'_>| context.groups.iter().any(|other| repeats(group, other));
+    let groups = context.select(|group| !group.is_stress() && !is_superseded(group));
     let clusters = groups.iter().filter(|group| !group.is_null_system());
     let mut compared: Vec<&RunLine> = clusters.map(|group| group.config()).collect();
     if compared.is_empty() {
