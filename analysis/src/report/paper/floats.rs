@@ -224,11 +224,12 @@ fn label_without_float(kind: Kind, name: &str) -> String {
 }
 
 /// Returns the sentence that refers to a float. ⚠ It belongs into the float's own file, so that an
-/// author who drops the float is left with no broken reference.
+/// author who drops the float is left with no broken reference. It ends its paragraph, or LaTeX could
+/// put the float into the middle of the next sentence.
 fn reference(kind: Kind, name: &str, title: &str) -> String {
     let subject = uncapitalized(title);
     format!(
-        "{}~\\ref{{{}:{name}}} shows the {}.\n",
+        "{}~\\ref{{{}:{name}}} shows the {}.\n\n",
         capitalized(kind.counter()),
         kind.prefix(),
         escape::escape(subject.trim_start_matches("the "))
