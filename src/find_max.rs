@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use telegraft_analysis::report::{Draft, draft};
+use telegraft_analysis::report::{Arguments, Draft, draft};
 use telegraft_cluster::say;
 use telegraft_cluster::tls::Right;
 use telegraft_formats::systems::{Promise, System};
@@ -212,7 +212,7 @@ fn run_sizes(job: Job, sizes: &[usize], report: ReportArgs) -> Result<Exit, Fail
         say!("Interrupted. The results have the finished estimates.");
     }
     let details_command = publish::report_command(std::slice::from_ref(&directory), &["--details"]);
-    let published = draft(&inputs).map_err(Failure::from);
+    let published = draft(&Arguments::unnamed(&inputs), &[]).map_err(Failure::from);
     let published = published
         .and_then(|draft| publish::publish(&draft, &inputs, &directory, &details_command, text));
     if !quiet {

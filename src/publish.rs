@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::AnalysisError;
-use telegraft_analysis::report::{self, Draft};
+use telegraft_analysis::report::{self, Arguments, Draft};
 use telegraft_cluster::say;
 use telegraft_formats::results::{ResultDir, ResultsError, RunVerdict};
 
@@ -62,7 +62,7 @@ pub(crate) fn finish(
     // A report without a finished run has no results, so no footer points to it.
     let is_empty = !has_finished_run(directory);
     let render = |draft: &Draft, footer: &str| render(draft, if is_empty { "" } else { footer });
-    let draft = report::draft(&directories).map_err(Failure::from);
+    let draft = report::draft(&Arguments::unnamed(&directories), &[]).map_err(Failure::from);
     let published =
         draft.and_then(|draft| publish(&draft, &directories, directory, &details, render));
     if !quiet {
@@ -101,7 +101,11 @@ pub(crate) fn publish(
 /// Writes the report of `directory` into that directory, and prints nothing.
 pub(crate) fn write_only(directory: &Path) -> Result<(), Failure> {
     let directories = [directory.to_owned()];
-    write(&report::draft(&directories)?, &directories, directory)
+    write(
+        &report::draft(&Arguments::unnamed(&directories), &[])?,
+        &directories,
+        directory,
+    )
 }
 
 fn write(draft: &Draft, directories: &[PathBuf], out: &Path) -> Result<(), Failure> {

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use telegraft_analysis::export::{self, FileNames};
 use telegraft_analysis::report::{
-    Arguments, ForeignReport, default_out, draft_of, is_criterion, is_user_table, write_paper_with,
+    self, Arguments, ForeignReport, default_out, is_criterion, is_user_table, write_paper,
 };
-use telegraft_analysis::write_up::{Outcome, write_up_with};
+use telegraft_analysis::write_up::{self, Outcome};
 use telegraft_cluster::say;
 use telegraft_formats::workload::counted;
 
@@ -185,7 +185,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     }
     match args.export {
         Some(Export::Json) => {
-            let draft = draft_of(&arguments, &args.percentile_args.percentiles)?;
+            let draft = report::draft(&arguments, &args.percentile_args.percentiles)?;
             return export_json(&args, &draft.json()?);
         }
         Some(Export::HdrPercentiles) => return export_percentiles(&args, out),
@@ -198,7 +198,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         }
         _ => "the same command with --details".to_owned(),
     };
-    let draft = draft_of(&arguments, percentiles)?.with_png(args.png);
+    let draft = report::draft(&arguments, percentiles)?.with_png(args.png);
     for note in draft.notes() {
         say!("note: {note}");
     }
@@ -271,7 +271,7 @@ fn publish_imported(args: &Args, report: &ForeignReport, out: &Path) -> Result<E
 
 /// Runs `--paper`.
 fn paper(args: &Args, arguments: &Arguments, out: &Path) -> Result<Exit, Failure> {
-    let paper = write_paper_with(arguments, &args.percentile_args.percentiles, out)?;
+    let paper = write_paper(arguments, &args.percentile_args.percentiles, out)?;
     if !args.quiet || args.directories.len() > 1 {
         if paper.contents.is_empty() {
             say!("{}", paper.origin);
@@ -317,7 +317,7 @@ fn refresh_write_up(
     out: &Path,
     file: &Path,
 ) -> Result<Exit, Failure> {
-    let (outcome, warnings) = write_up_with(
+    let (outcome, warnings) = write_up::write_up(
         directories,
         &args.percentile_args.percentiles,
         out,

@@ -23,11 +23,16 @@ mod scale;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use telegraft_analysis::report::{self, Report};
+use telegraft_analysis::AnalysisError;
+use telegraft_analysis::report::Report;
 use telegraft_formats::results::{
     ClusterRow, EventKind, EventRow, LatencyUs, ProbeRow, ResultDir, SCHEMA_VERSION, StageRow,
 };
 use telegraft_test_support::copy_results;
+
+fn default_draft(paths: &[PathBuf]) -> Result<report::Draft, AnalysisError> {
+    report::draft(&report::Arguments::unnamed(paths), &[])
+}
 
 /// A run of the committed directory.
 const RUN: &str = "telegraft-3-write-heavy-t1";
@@ -132,7 +137,7 @@ fn probe() -> ProbeRow {
 
 /// Returns the report. It must be written unless no run could be read.
 fn report(dir: &Path) -> Report {
-    let draft = report::draft(&[dir.to_owned()]).unwrap();
+    let draft = crate::default_draft(&[dir.to_owned()]).unwrap();
     if let Err(error) = draft.write(dir) {
         assert!(error.to_string().contains("runs.csv"), "{error}");
         assert!(!dir.join("report.md").exists(), "{error}");

@@ -35,10 +35,19 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 
+use telegraft_analysis::AnalysisError;
 use telegraft_analysis::report;
 use telegraft_test_support::{
     assert_golden, copy_results, ensure_column, is_updating_golden_files, set_cells,
 };
+
+fn default_draft(paths: &[PathBuf]) -> Result<report::Draft, AnalysisError> {
+    report::draft(&report::Arguments::unnamed(paths), &[])
+}
+
+fn write_default_paper(paths: &[PathBuf], out: &Path) -> Result<report::Paper, AnalysisError> {
+    report::write_paper(&report::Arguments::unnamed(paths), &[], out)
+}
 
 fn data(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -83,7 +92,7 @@ fn check_golden_report(name: &str) {
     assert_eq!(written, report.markdown);
     assert_golden(data(name).join("report.md"), &report.markdown);
     assert_golden(data(name).join("report.txt"), &report.terminal);
-    let draft = report::draft(&[copy.path().to_owned()]).unwrap();
+    let draft = crate::default_draft(&[copy.path().to_owned()]).unwrap();
     agreement::check(&draft);
     keys::check(name, &draft, copy.path());
     let tables = files(&copy.path().join("tables"));
@@ -111,7 +120,7 @@ fn check_committed(name: &str) {
     let dir = tempfile::tempdir().unwrap();
     let copy = dir.path().join(name);
     copy_results(&committed, &copy);
-    let draft = report::draft(std::slice::from_ref(&copy)).unwrap();
+    let draft = crate::default_draft(std::slice::from_ref(&copy)).unwrap();
     draft.write(&copy).unwrap();
     keys::check(name, &draft, &copy);
     agreement::check(&draft);
@@ -175,7 +184,7 @@ fn no_result_depends_on_the_order_of_the_runs() {
         let copy = tempfile::tempdir().unwrap();
         copy_results(&committed(suite), copy.path());
         shuffle_runs(copy.path(), seed);
-        let draft = report::draft(&[copy.path().to_owned()]).unwrap();
+        let draft = crate::default_draft(&[copy.path().to_owned()]).unwrap();
         agreement::check(&draft);
         let expected = fs::read_to_string(committed(suite).join("report.md")).unwrap();
         // The later sections list single runs, and the plots over time show the first run in the
@@ -290,7 +299,7 @@ fn a_directory_without_results_is_an_error() {
 #[test]
 fn a_report_can_be_shown_without_writing_it() {
     let copy = copy("well");
-    let draft = report::draft(&[copy.path().to_owned()]).unwrap();
+    let draft = crate::default_draft(&[copy.path().to_owned()]).unwrap();
     assert!(!copy.path().join("report.md").exists());
     // A file with this name is in the way.
     let file = copy.path().join("runs.csv");
@@ -516,7 +525,7 @@ fn set_run_column(dir: &Path, run: &str, column: &str, value: &str) {
 fn a_leader_change_recorded_only_in_events_is_counted() {
     let copy = copy("well");
     let changes = || {
-        let json = report::draft(&[copy.path().to_owned()])
+        let json = crate::default_draft(&[copy.path().to_owned()])
             .unwrap()
             .json()
             .unwrap();
@@ -552,7 +561,7 @@ fn repeated_fsync_stalls_in_the_disk_probe_are_reported() {
             fs::read_to_string(&path).unwrap().replacen('{', &stalls, 1),
         )
         .unwrap();
-        let draft = report::draft(&[copy.path().to_owned()]).unwrap();
+        let draft = crate::default_draft(&[copy.path().to_owned()]).unwrap();
         draft.report().markdown.contains(&format!(
             "stalled {count} times in 1.50 s, for about 10.2 ms each"
         ))
@@ -562,7 +571,7 @@ fn repeated_fsync_stalls_in_the_disk_probe_are_reported() {
 
 #[test]
 fn delivery_summary_shows_delivery_latency() {
-    let draft = report::draft(&[committed("delivery")]).unwrap();
+    let draft = crate::default_draft(&[committed("delivery")]).unwrap();
     let text = draft.summary().terminal("");
     assert!(text.contains("replicas  delivery p50 ms  ops/s"), "{text}");
     assert!(line_with(&text, "poll-2s", 0).contains(" 1,000 "), "{text}");
@@ -577,7 +586,7 @@ fn cpu_contention_is_reported_only_on_a_single_busy_machine() {
             set_run_column(copy.path(), &run, "machine_busy", "0.9");
             set_run_column(copy.path(), &run, column, value);
         }
-        let draft = report::draft(&[copy.path().to_owned()]).unwrap();
+        let draft = crate::default_draft(&[copy.path().to_owned()]).unwrap();
         let mut answers = draft
             .summary()
             .answers
@@ -624,7 +633,7 @@ fn timed_runs_show_an_unlimited_operation_count() {
     let text = format!("{header},operation_count\n{}", rows.replace('\n', ",500\n"));
     let counted = tempfile::tempdir().unwrap();
     fs::write(counted.path().join("runs.csv"), text).unwrap();
-    let draft = report::draft(&[counted.path().to_owned(), timed]).unwrap();
+    let draft = crate::default_draft(&[counted.path().to_owned(), timed]).unwrap();
     let markdown = &draft.report().markdown;
     assert!(markdown.contains("operations unlimited"), "{markdown}");
     assert!(!markdown.contains("operations 0"), "{markdown}");

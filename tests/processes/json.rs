@@ -98,7 +98,8 @@ fn add_keys(value: &Value, path: &str, found: &mut BTreeSet<String>) {
 }
 
 fn report_json(results: PathBuf) -> String {
-    let draft = report::draft(&[results]).expect("a result directory");
+    let draft =
+        report::draft(&report::Arguments::unnamed(&[results]), &[]).expect("a result directory");
     draft.json().expect("it has runs")
 }
 

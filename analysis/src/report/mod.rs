@@ -36,7 +36,7 @@ use std::path::{Path, PathBuf};
 
 pub use imported::ForeignReport;
 pub use output::html::COLOURS;
-pub use paper::{Paper, write_paper, write_paper_with};
+pub use paper::{Paper, write_paper};
 pub use sections::answers::{Answer, Question};
 pub use sections::precision::precision_reached;
 pub use sections::summary::{Row, Summary};
@@ -86,7 +86,7 @@ pub fn write(path: &Path) -> Result<Report, AnalysisError> {
 /// # Errors
 /// The same as for [`write()`].
 pub fn write_all(paths: &[PathBuf], out: &Path) -> Result<Report, AnalysisError> {
-    let draft = draft(paths)?;
+    let draft = draft(&Arguments::unnamed(paths), &[])?;
     draft.write(out)?;
     Ok(draft.report)
 }
@@ -105,22 +105,12 @@ pub struct Draft {
     with_png: bool,
 }
 
-/// Creates the report of the result directories `paths` without writing it to files.
+/// Creates the report of some result directories without writing it to files. The summary and the
+/// latency tables show these `percentiles`, or if there are none, the suite's or the defaults.
 ///
 /// # Errors
 /// If a directory cannot be read.
-pub fn draft(paths: &[PathBuf]) -> Result<Draft, AnalysisError> {
-    draft_with(paths, &[])
-}
-
-/// Like [`draft`], with these percentiles in the summary and the latency tables. If the list is
-/// empty, the suite's percentiles or the defaults apply.
-pub fn draft_with(paths: &[PathBuf], percentiles: &[Percentile]) -> Result<Draft, AnalysisError> {
-    draft_of(&Arguments::unnamed(paths), percentiles)
-}
-
-/// Like [`draft_with`], for arguments that may name experiments.
-pub fn draft_of(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft, AnalysisError> {
+pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft, AnalysisError> {
     let outline = Outline::read(arguments, percentiles)?;
     let contexts: Vec<Context<'_>> = outline.entries.iter().map(Entry::context).collect();
     let own_reports: Vec<OwnReport> = zip(&outline.entries, &contexts)

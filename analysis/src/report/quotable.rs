@@ -8,7 +8,7 @@ use telegraft_formats::results::Percentile;
 use super::document::Document;
 use super::outline::EntryKind;
 use super::wording::precedence::Precedence;
-use super::{Arguments, draft_of};
+use super::{Arguments, draft};
 use crate::AnalysisError;
 use crate::input::data::Data;
 use crate::lists::distinct;
@@ -39,7 +39,7 @@ impl Quotable {
         arguments: &Arguments,
         percentiles: &[Percentile],
     ) -> Result<Quotable, AnalysisError> {
-        let draft = draft_of(arguments, percentiles)?;
+        let draft = draft(arguments, percentiles)?;
         draft.outline.whole.check_readable()?;
         let mut entries = Vec::new();
         for (entry, own) in zip(&draft.outline.entries, draft.own_reports) {

@@ -80,24 +80,13 @@ fn format_errors(path: &Path, errors: &[LineError]) -> String {
 /// Refreshes the Markdown file `file` from the result directories `paths`, which may name
 /// experiments as `NAME=DIR,DIR`. Figures are linked to the plots of the report in `out`. If that
 /// report has another plot, the right one is written into `NAME-plots/` beside `NAME.md`. The file
-/// is replaced atomically, or not at all if `check` is set or an error occurs.
+/// is replaced atomically, or not at all if `check` is set or an error occurs. The tables show these
+/// `percentiles`. Also returns the warnings for the author.
 ///
 /// # Errors
 /// If the results or the file cannot be read, the file cannot be written, a marker has an error, or
 /// the file of a figure is missing.
 pub fn write_up(
-    paths: &[PathBuf],
-    out: &Path,
-    file: &Path,
-    check: bool,
-) -> Result<Outcome, WriteUpError> {
-    let (outcome, _) = write_up_with(paths, &[], out, file, check)?;
-    Ok(outcome)
-}
-
-/// Like [`write_up`], with these percentiles in the tables. Also returns the warnings for the
-/// author.
-pub fn write_up_with(
     paths: &[PathBuf],
     percentiles: &[Percentile],
     out: &Path,
@@ -384,8 +373,12 @@ mod tests {
         let work = tempfile::tempdir().expect("the temporary directory is writable");
         let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/well");
         let file = work.path().join("w.md");
-        let refresh_file = || write_up(std::slice::from_ref(&data), &data, &file, false);
-        let check_file = || write_up(std::slice::from_ref(&data), &data, &file, true);
+        let outcome_of = |out: &Path, check| {
+            let written = write_up(std::slice::from_ref(&data), &[], out, &file, check);
+            written.map(|(outcome, _)| outcome)
+        };
+        let refresh_file = || outcome_of(&data, false);
+        let check_file = || outcome_of(&data, true);
         fs::write(
             &file,
             "a\n<!-- telegraft:table no -->\n<!-- /telegraft -->\n",
@@ -412,7 +405,7 @@ mod tests {
             )
         );
         let out = work.path().join("out");
-        let refresh_with_out = || write_up(std::slice::from_ref(&data), &out, &file, false);
+        let refresh_with_out = || outcome_of(&out, false);
         let error = refresh_with_out()
             .expect_err("there is no plot")
             .to_string();

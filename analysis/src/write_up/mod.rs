@@ -34,6 +34,5 @@ mod value;
 mod warning;
 
 pub use error::{LineError, Problem};
-pub use file::write_up_with;
 pub use file::{Outcome, WriteUpError, write_up};
 pub use warning::Warning;

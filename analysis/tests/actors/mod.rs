@@ -79,7 +79,7 @@ fn report_of(overloads: &[Overload]) -> String {
 }
 
 fn actor_section(results: &Path) -> String {
-    let draft = report::draft(&[results.to_owned()]).unwrap();
+    let draft = crate::default_draft(&[results.to_owned()]).unwrap();
     let markdown = &draft.report().markdown;
     let (_, section) = markdown.rsplit_once("# How does the actor model").unwrap();
     section.split("\n#").next().unwrap().to_owned()

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use telegraft_analysis::report::{self, write_paper};
+use telegraft_analysis::report::{self};
 use telegraft_test_support::copy_results;
 
 use crate::{committed, committed_names, copy, data};
@@ -70,9 +70,9 @@ fn blanks_in_outputs(results: &Path) -> Vec<String> {
     let out = dir.path().join("results");
     copy_results(results, &out);
     let paths = [out.clone()];
-    let draft = report::draft(&paths).unwrap();
+    let draft = crate::default_draft(&paths).unwrap();
     draft.write(&out).unwrap();
-    write_paper(&paths, &dir.path().join("paper")).unwrap();
+    crate::write_default_paper(&paths, &dir.path().join("paper")).unwrap();
     let mut paper = String::new();
     for (path, _) in crate::files(&dir.path().join("paper/generated")) {
         if path.extension().unwrap() == "tex" {

@@ -132,7 +132,7 @@ fn only_tables_that_exclude_an_invalid_run_name_that_run() {
 fn the_first_directory_decides_the_headlines() {
     let summary = |suites: &[&str]| {
         let paths: Vec<PathBuf> = suites.iter().map(|suite| committed(suite)).collect();
-        report::draft(&paths).unwrap().summary().clone()
+        crate::default_draft(&paths).unwrap().summary().clone()
     };
     let alone = summary(&["exam"]);
     let both = summary(&["exam", "peers"]);
@@ -183,7 +183,7 @@ fn a_comparison_names_the_size_of_messages_if_that_varies() {
 
 #[test]
 fn a_summary_has_one_answer_on_latency() {
-    let draft = report::draft(&[committed("growth")]).unwrap();
+    let draft = crate::default_draft(&[committed("growth")]).unwrap();
     let answers = draft.summary().answers.iter();
     assert_eq!(
         answers

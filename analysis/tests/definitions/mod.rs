@@ -80,7 +80,7 @@ fn crash(root: &Path, name: &str, edit: fn(&mut RunRow)) -> PathBuf {
 }
 
 fn json(paths: &[PathBuf]) -> Value {
-    serde_json::from_str(&report::draft(paths).unwrap().json().unwrap()).unwrap()
+    serde_json::from_str(&crate::default_draft(paths).unwrap().json().unwrap()).unwrap()
 }
 
 fn column<'j>(report: &'j Value, table: &str, key: &str) -> Vec<&'j str> {

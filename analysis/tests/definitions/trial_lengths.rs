@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use telegraft_analysis::report::query::{PlotLayout, Query, TableFormat, TableLayout};
-use telegraft_analysis::report::write_paper;
 use telegraft_formats::results::RunRow;
 
 use super::{KILL, SUITE, column, json, with_faults};
@@ -164,7 +163,7 @@ fn the_paper_names_no_trial_length_that_only_one_side_has() {
         day(root.path(), "monday", SUITE, &[1, 3], UNCHANGED),
     ];
     let out = root.path().join("paper");
-    write_paper(&paths, &out).unwrap();
+    crate::write_default_paper(&paths, &out).unwrap();
     for (name, comparison) in [
         ("abstract", "Compared with 1 replica"),
         ("replicas-answer", "Compared with 1 replica"),

@@ -98,10 +98,12 @@ impl Experiment {
 
     /// Returns the words of each output, with its name.
     fn outputs(&self) -> [(&'static str, String); 5] {
-        let summary = report::draft(&self.paths).unwrap().styled_summary("");
+        let summary = crate::default_draft(&self.paths)
+            .unwrap()
+            .styled_summary("");
         let report = report::write_all(&self.paths, &self.dir.path().join("report")).unwrap();
         let paper = self.dir.path().join("paper");
-        report::write_paper(&self.paths, &paper).unwrap();
+        crate::write_default_paper(&self.paths, &paper).unwrap();
         [
             (
                 "summary",
@@ -335,7 +337,7 @@ fn the_paper_of_a_sweep_of_sites_lists_them() {
         row.iter().any(|cell| cell == "variant-0-t1")
     });
     let paper = experiment.dir.path().join("paper");
-    report::write_paper(&experiment.paths, &paper).unwrap();
+    crate::write_default_paper(&experiment.paths, &paper).unwrap();
     let words = latex_words(&paper.join("generated"));
     assert!(
         words.contains("varies the leader site (Virginia and Tokyo)"),

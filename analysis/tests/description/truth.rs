@@ -5,7 +5,6 @@ use std::path::Path;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::Value;
-use telegraft_analysis::report;
 use telegraft_analysis::report::query::{PlotFormat, PlotLayout, TableFormat, TableLayout};
 use telegraft_test_support::{ensure_column, set_cells};
 
@@ -215,7 +214,10 @@ fn outputs(path: &Path) -> Vec<Output> {
         ..TableLayout::default()
     };
     let table: Value = serde_json::from_slice(&query(path).table(&layout).unwrap().bytes).unwrap();
-    let report = report::draft(&[path.to_owned()]).unwrap().json().unwrap();
+    let report = crate::default_draft(&[path.to_owned()])
+        .unwrap()
+        .json()
+        .unwrap();
     let report: Value = serde_json::from_str(&report).unwrap();
     let mut all = vec![
         read_table(&table),

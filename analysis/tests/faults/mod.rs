@@ -87,18 +87,26 @@ fn without_faults(trials: u32) -> TempDir {
 }
 
 fn json(dir: &Path) -> Value {
-    serde_json::from_str(&report::draft(&[dir.to_owned()]).unwrap().json().unwrap()).unwrap()
+    serde_json::from_str(
+        &crate::default_draft(&[dir.to_owned()])
+            .unwrap()
+            .json()
+            .unwrap(),
+    )
+    .unwrap()
 }
 
 /// Returns the summary for a terminal, with single spaces.
 fn printed(dir: &Path) -> String {
-    let styled = report::draft(&[dir.to_owned()]).unwrap().styled_summary("");
+    let styled = crate::default_draft(&[dir.to_owned()])
+        .unwrap()
+        .styled_summary("");
     let summary = anstream::adapter::strip_str(&styled).to_string();
     summary.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 fn page(dir: &TempDir) -> String {
-    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    let draft = crate::default_draft(&[dir.path().to_owned()]).unwrap();
     draft.report().markdown.clone()
 }
 
@@ -300,7 +308,7 @@ fn a_sweep_shows_and_plots_every_outage() {
         run(5, 40, 944),
     ];
     let dir = with_fault("kill", "leader", &runs);
-    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    let draft = crate::default_draft(&[dir.path().to_owned()]).unwrap();
     let shown = numbers(&draft.styled_summary(""));
     report::write_all(&[dir.path().to_owned()], dir.path()).unwrap();
     for setting in ["rtt", "replicas"] {
@@ -609,7 +617,7 @@ fn a_summary_of_several_open_loops_with_faults_names_the_offered_rate() {
         set_run_column(dir.path(), run_id, "arrival", "open");
         set_run_column(dir.path(), run_id, "target_rate_per_s", "95");
     }
-    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    let draft = crate::default_draft(&[dir.path().to_owned()]).unwrap();
     let summary = draft.styled_summary("");
     let load = summary.lines().find(|line| line.contains("Load"));
     assert!(load.unwrap().contains("95 ops/s offered"), "{summary}");

@@ -71,7 +71,7 @@ fn each_case_gets_its_verdict_in_both_tables() {
 fn an_unknown_outage_is_reported_with_its_gap() {
     let dir = with_fault("kill", "follower", &[run(3, 1, 396)]);
     set_run_column(dir.path(), FIRST_RUN, "arrival", "open");
-    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    let draft = crate::default_draft(&[dir.path().to_owned()]).unwrap();
     for text in [draft.styled_summary(""), paper(dir.path())("subsections")] {
         assert!(
             text.contains("396") && text.contains("is unknown"),

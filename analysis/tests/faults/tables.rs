@@ -5,7 +5,6 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use serde_json::{Value, json};
-use telegraft_analysis::report;
 use telegraft_formats::results::{ResultDir, RunRow, latency_histogram};
 use tempfile::TempDir;
 
@@ -145,7 +144,7 @@ fn overlapping_faults_have_their_own_outages_and_phases() {
     ]);
     assert_rows(dir.path(), "phases", PHASE_COLUMNS, &phases);
 
-    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    let draft = crate::default_draft(&[dir.path().to_owned()]).unwrap();
     let terminal = draft.styled_summary("");
     for shown in ["kill follower at 4s", "5s: end of pause leader"] {
         assert!(terminal.contains(shown), "{terminal}");
@@ -176,7 +175,7 @@ fn only_the_files_have_the_phases_of_an_open_loop_without_percentiles() {
         if !has_percentiles {
             fs::remove_file(dir.path().join("latency/variant-0-t1.hlog")).unwrap();
         }
-        let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+        let draft = crate::default_draft(&[dir.path().to_owned()]).unwrap();
         draft.write(dir.path()).unwrap();
         let generated = paper(dir.path());
         let latex = generated("subsections").replace('~', " ");

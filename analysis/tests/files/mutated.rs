@@ -77,7 +77,7 @@ proptest! {
             }
             fs::write(path, bytes).unwrap();
         }
-        let report = report::draft(&[copy.path().to_owned()]);
+        let report = crate::default_draft(&[copy.path().to_owned()]);
         prop_assert!(report.is_ok(), "{:?}", report.err());
     }
 }

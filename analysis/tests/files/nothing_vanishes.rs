@@ -11,7 +11,7 @@ use super::*;
 
 fn summary(paths: &[&Path]) -> Summary {
     let paths: Vec<PathBuf> = paths.iter().map(|path| path.to_path_buf()).collect();
-    report::draft(&paths).unwrap().summary().clone()
+    crate::default_draft(&paths).unwrap().summary().clone()
 }
 
 /// Returns the warnings and the notes.
@@ -163,7 +163,7 @@ fn a_cluster_size_from_another_directory_is_unpaired_or_excluded_with_a_reason()
     set_column(second.path(), "replicas", "7", |_| true);
     set_column(second.path(), "config_hash", "seven", |_| true);
     let both = [first.path(), second.path()];
-    let draft = report::draft(&both.map(Path::to_owned)).unwrap();
+    let draft = crate::default_draft(&both.map(Path::to_owned)).unwrap();
     assert!(draft.summary().rows.iter().any(|row| row.replicas == 7));
     assert!(
         draft
@@ -284,7 +284,7 @@ proptest! {
                 without_rows.push(format!("input-{at}"));
             }
         }
-        let draft = report::draft(&[root.path().to_owned()]).unwrap();
+        let draft = crate::default_draft(&[root.path().to_owned()]).unwrap();
         let text = remarks(draft.summary());
         prop_assert_eq!(draft.summary().consistent == Some(false), is_violated, "{}", &draft.summary().verdict);
         prop_assert!(without_rows.iter().all(|name| text.contains(name)), "{}", text);

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use telegraft_analysis::report::query::{PlotLayout, Query, TableFormat, TableLayout};
-use telegraft_analysis::report::{self, write_paper};
 use telegraft_analysis::write_up::write_up;
 use telegraft_formats::results::RunRow;
 
@@ -64,13 +63,13 @@ fn check_both_orders(name: &str, [one, other]: [PathBuf; 2], write_up_keys: &[&s
 
 fn values(paths: &[PathBuf], write_up_keys: &[&str]) -> Values {
     let out = tempfile::tempdir().unwrap();
-    let draft = report::draft(paths).unwrap();
+    let draft = crate::default_draft(paths).unwrap();
     draft.write(out.path()).unwrap();
     let json: Value = serde_json::from_str(&draft.json().unwrap()).unwrap();
     let mut values = Values::of_report(&json, out.path());
 
     let paper = tempfile::tempdir().unwrap();
-    write_paper(paths, paper.path()).unwrap();
+    crate::write_default_paper(paths, paper.path()).unwrap();
     values.add_macros("paper", &paper.path().join("generated/values.tex"));
 
     for key in write_up_keys {
@@ -102,7 +101,7 @@ fn write_up_value(paths: &[PathBuf], report: &Path, key: &str) -> String {
     let end = "<!-- /telegraft -->";
     let file = report.join("write-up.md");
     fs::write(&file, format!("{start}{end}")).unwrap();
-    if write_up(paths, report, &file, false).is_err() {
+    if write_up(paths, &[], report, &file, false).is_err() {
         return "(refused)".to_owned();
     }
     let text = fs::read_to_string(file).unwrap();

@@ -28,8 +28,8 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
+use telegraft_analysis::report::Draft;
 use telegraft_analysis::report::query::{TableFormat, TableLayout};
-use telegraft_analysis::report::{Draft, write_paper};
 use telegraft_analysis::write_up::write_up;
 
 /// Checks a draft, whose results and files are in `directory`.
@@ -38,7 +38,7 @@ pub(crate) fn check(name: &str, draft: &Draft, directory: &Path) {
     let json: Value = serde_json::from_str(&draft.json().unwrap()).unwrap();
     let paper = tempfile::tempdir().unwrap();
     if pinned.contains("\npaper ") {
-        write_paper(&[directory.to_owned()], paper.path()).unwrap();
+        crate::write_default_paper(&[directory.to_owned()], paper.path()).unwrap();
     }
     let output = Output {
         json,
@@ -58,7 +58,13 @@ pub(crate) fn check(name: &str, draft: &Draft, directory: &Path) {
     assert!(missing.is_empty(), "{name} lacks {missing:#?}");
     let write_up_path = directory.join("write-up.md");
     fs::write(&write_up_path, markers).unwrap();
-    if let Err(error) = write_up(&[directory.to_owned()], directory, &write_up_path, false) {
+    if let Err(error) = write_up(
+        &[directory.to_owned()],
+        &[],
+        directory,
+        &write_up_path,
+        false,
+    ) {
         panic!("{name}: {error}");
     }
     // The runs in `results/` are measured again from time to time.

@@ -1,6 +1,5 @@
 //! The keys of users' own sweeps. A change to these fixtures invalidates their pinned keys.
 
-use telegraft_analysis::report;
 use telegraft_formats::results::{
     ArrivalModel, ElectionRow, EventRow, ResultDir, RunRow, SCHEMA_VERSION,
 };
@@ -29,7 +28,7 @@ fn check(name: &str, set_step: fn(&mut RunRow, u64), add_files: fn(&ResultDir, S
             add_files(&results, format!("variant-{variant}-t{trial}"));
         }
     }
-    let draft = report::draft(std::slice::from_ref(&path)).unwrap();
+    let draft = crate::default_draft(std::slice::from_ref(&path)).unwrap();
     draft.write(&path).unwrap();
     super::check(name, &draft, &path);
 }

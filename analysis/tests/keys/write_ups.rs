@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::report;
-use telegraft_analysis::write_up::{Outcome, write_up_with};
+use telegraft_analysis::write_up::{Outcome, write_up};
 
 use crate::fixtures::{Variant, steady_sweep};
 
@@ -25,7 +25,7 @@ fn results(path: PathBuf, sizes: &[usize]) -> PathBuf {
 
 /// Refreshes `file` as the command does without `--out`.
 fn refresh(paths: &[PathBuf], file: &Path, check: bool) -> (Outcome, Vec<String>) {
-    let (outcome, warnings) = write_up_with(paths, &[], &paths[0], file, check).unwrap();
+    let (outcome, warnings) = write_up(paths, &[], &paths[0], file, check).unwrap();
     (outcome, warnings.iter().map(ToString::to_string).collect())
 }
 
@@ -85,7 +85,7 @@ fn assert_offers_each_row(results: &Path, key: &str, rates: [f64; 3]) {
     let file = results.join("text.md");
     let text = format!("a <!-- telegraft:value {key} -->?<!-- /telegraft -->");
     fs::write(&file, &text).unwrap();
-    let error = write_up_with(&[results.to_owned()], &[], results, &file, false).unwrap_err();
+    let error = write_up(&[results.to_owned()], &[], results, &file, false).unwrap_err();
     assert_eq!(fs::read_to_string(file).unwrap(), text);
     let error = error.to_string();
     // The first quoted word is the author's key.
@@ -142,7 +142,7 @@ fn a_write_up_of_several_directories_links_to_the_plot_of_all_of_them() {
     let copy = copies.join(format!("{PLOT}.svg"));
     fs::write(&copy, "the author's own").unwrap();
     assert_eq!(refresh(&paths, &file, true).0, Outcome::Changed);
-    assert!(write_up_with(&paths, &[], &first, &file, false).is_err());
+    assert!(write_up(&paths, &[], &first, &file, false).is_err());
     assert_eq!(fs::read_to_string(copy).unwrap(), "the author's own");
 }
 

@@ -15,7 +15,7 @@ use crate::fixtures::{Variant, steady_sweep};
 use crate::query::{filtered, query, texts};
 
 fn draft(path: &Path) -> Draft {
-    report::draft(&[path.to_owned()]).unwrap()
+    crate::default_draft(&[path.to_owned()]).unwrap()
 }
 
 /// Returns the summary of the commands in one line.
@@ -66,7 +66,7 @@ fn programs_get_plain_values_and_the_reason_in_the_flags() {
     let text = stalled.join("text.md");
     let marker = "a <!-- telegraft:value results/5/p99_ms --><!-- /telegraft -->\n";
     fs::write(&text, marker).unwrap();
-    write_up(std::slice::from_ref(&stalled), &stalled, &text, false).unwrap();
+    write_up(std::slice::from_ref(&stalled), &[], &stalled, &text, false).unwrap();
     assert!(fs::read_to_string(text).unwrap().contains("-->7.00†<!--"));
 }
 
@@ -236,7 +236,7 @@ fn the_paper_gives_the_reason_where_it_quotes_a_marked_ratio() {
     ] {
         let dir = result(suite, Flaw::Stall, 7_000);
         let paper = dir.path().join("paper");
-        report::write_paper(&[dir.path().join("results")], &paper).unwrap();
+        crate::write_default_paper(&[dir.path().join("results")], &paper).unwrap();
         let text = fs::read_to_string(paper.join("generated").join(file)).unwrap();
         assert!(text.contains("May be distorted by a stall"), "{text}");
     }

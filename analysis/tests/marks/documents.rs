@@ -3,7 +3,7 @@
 use std::fs;
 
 use telegraft_analysis::report::query::{TableFormat, TableLayout};
-use telegraft_analysis::write_up::write_up_with;
+use telegraft_analysis::write_up::write_up;
 
 use super::{Flaw, result};
 use crate::fixtures::{Variant, steady_sweep};
@@ -17,7 +17,7 @@ fn quote(flaw: Flaw, key: &str) -> (String, Vec<String>) {
     let marker = format!("a <!-- telegraft:value {key} --><!-- /telegraft -->\n");
     fs::write(&file, marker.repeat(2)).unwrap();
     let paths = std::slice::from_ref(&results);
-    let (_, marked) = write_up_with(paths, &[], &results, &file, false).unwrap();
+    let (_, marked) = write_up(paths, &[], &results, &file, false).unwrap();
     let warnings = marked.iter().map(ToString::to_string).collect();
     (fs::read_to_string(file).unwrap(), warnings)
 }
@@ -65,7 +65,7 @@ fn a_quoted_percentile_from_too_few_samples_gets_a_warning() {
             )
             .unwrap();
             let paths = [dir.path().to_owned()];
-            let (_, marked) = write_up_with(&paths, &[], dir.path(), &file, false).unwrap();
+            let (_, marked) = write_up(&paths, &[], dir.path(), &file, false).unwrap();
             assert_eq!(marked.len(), count, "{key}: {marked:?}");
         }
     }

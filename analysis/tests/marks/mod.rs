@@ -165,7 +165,7 @@ impl Outputs {
         }
         // This list of invalid runs gives their verdicts as the reasons.
         outputs.tables.remove("tables/not-counted.md");
-        report::write_paper(&[results], &dir.path().join("paper")).unwrap();
+        crate::write_default_paper(&[results], &dir.path().join("paper")).unwrap();
         outputs.add_paper(&dir.path().join("paper"));
         outputs
     }

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::report::query::{PlotLayout, Query, TableFormat, TableLayout};
-use telegraft_analysis::write_up::write_up_with;
+use telegraft_analysis::write_up::write_up;
 use telegraft_analysis::{compare, report};
 use telegraft_formats::results::RunRow;
 use telegraft_formats::workload::ArrivalModel;
@@ -143,18 +143,18 @@ fn saved_plot(query: &Query, x: &str, metric: &str) -> String {
 }
 
 /// Returns what the author of a write-up is told about a value.
-fn write_up(paths: &[PathBuf], key: &str) -> String {
+fn quoted_in_write_up(paths: &[PathBuf], key: &str) -> String {
     let file = paths[0].with_extension("md");
     let marker = format!("a <!-- telegraft:value {key} --><!-- /telegraft -->\n");
     fs::write(&file, marker).unwrap();
-    let (_, warnings) = write_up_with(paths, &[], &paths[0], &file, false).unwrap();
+    let (_, warnings) = write_up(paths, &[], &paths[0], &file, false).unwrap();
     warnings.iter().map(ToString::to_string).collect()
 }
 
 /// Returns all generated LaTeX of a paper.
 fn paper(results: &Path) -> String {
     let out = results.with_extension("paper");
-    report::write_paper(&[results.to_owned()], &out).unwrap();
+    crate::write_default_paper(&[results.to_owned()], &out).unwrap();
     let mut files = crate::files(&out.join("generated"));
     files.retain(|(path, _)| path.extension().is_some_and(|ending| ending == "tex"));
     files
@@ -183,7 +183,7 @@ impl Case {
         // Directories whose workloads differ would be two experiments.
         let named = format!("both={},{}", paths[0].display(), paths[1].display());
         let arguments = report::Arguments::parse(&[named.into()]).unwrap();
-        let draft = report::draft_of(&arguments, &[]).unwrap();
+        let draft = report::draft(&arguments, &[]).unwrap();
         let json: serde_json::Value = serde_json::from_str(&draft.json().unwrap()).unwrap();
         let (table, _) = self.key.split_once('/').unwrap();
         let summary = anstream::adapter::strip_str(&draft.styled_summary("")).to_string();
@@ -194,7 +194,10 @@ impl Case {
             (Timeline, saved_plot(&all, "time", "p99")),
             (ReportTable, json["tables"][table]["notes"].to_string()),
             (Summary, summary),
-            (WriteUp, write_up(paths, &self.key.replace("{}", "5"))),
+            (
+                WriteUp,
+                quoted_in_write_up(paths, &self.key.replace("{}", "5")),
+            ),
             (
                 Compare,
                 compare::sides(&before, &after, 0.03).unwrap().markdown(),
@@ -222,7 +225,7 @@ impl Case {
         for text in [
             saved_table(&other_row, self.metric),
             saved_plot(&other_row, "replicas", self.metric),
-            write_up(&paths, &self.key.replace("{}", "3")),
+            quoted_in_write_up(&paths, &self.key.replace("{}", "3")),
         ] {
             assert!(!self.is_in(&text), "{text}");
         }
@@ -442,7 +445,7 @@ fn a_saved_outage_gets_no_note_on_the_latency_under_a_cpu_limit() {
 }
 
 fn table_notes(results: &Path, table: &str) -> String {
-    let json = report::draft(&[results.to_owned()])
+    let json = crate::default_draft(&[results.to_owned()])
         .unwrap()
         .json()
         .unwrap();

@@ -115,7 +115,7 @@ fn a_single_search_has_its_mark_in_the_answer_the_plot_and_the_paper() {
         );
 
         let paper = dir.path().join("paper");
-        report::write_paper(&[results], &paper).unwrap();
+        crate::write_default_paper(&[results], &paper).unwrap();
         let mut files = crate::files(&paper.join("generated")).into_iter();
         let has_caveat = files.any(|(_, bytes)| String::from_utf8_lossy(&bytes).contains(caveat));
         assert_eq!(has_caveat, is_marked);

@@ -3,7 +3,6 @@
 use std::fs;
 
 use telegraft_analysis::compare::{self, Setting};
-use telegraft_analysis::report;
 use telegraft_analysis::report::query::{TableFormat, TableLayout};
 use telegraft_test_support::set_cells;
 use tempfile::TempDir;
@@ -39,7 +38,7 @@ fn table(dir: &TempDir, filter: &str, metric: &str, format: TableFormat) -> Stri
 }
 
 fn printed_summary(dir: &TempDir) -> String {
-    let text = report::draft(&[dir.path().join("results")])
+    let text = crate::default_draft(&[dir.path().join("results")])
         .unwrap()
         .styled_summary("");
     let text = anstream::adapter::strip_str(&text).to_string();

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use telegraft_analysis::report::write_paper;
 use telegraft_formats::results::RunRow;
 
 use super::subject::{paper, program_variant};
@@ -260,7 +259,7 @@ fn a_main_tex_without_the_experiments_gets_a_note() {
     let paths = [sizes(dir.path(), "sizes")];
     let out = dir.path().join("paper");
     let has_note = || {
-        let notes = write_paper(&paths, &out).unwrap().left_out;
+        let notes = crate::write_default_paper(&paths, &out).unwrap().left_out;
         notes.concat().contains("generated/experiments")
     };
     assert!(!has_note());
@@ -281,7 +280,7 @@ fn a_plot_that_the_report_splits_has_all_its_parts() {
     let grid = (1..=9).flat_map(|clients| (1..=9).map(move |replicas| (clients, replicas)));
     let dir = tempfile::tempdir().unwrap();
     steady_sweep(dir.path(), 1, &grid.map(variant).collect::<Vec<_>>());
-    let draft = telegraft_analysis::report::draft(&[dir.path().to_owned()]).unwrap();
+    let draft = telegraft_analysis::crate::default_draft(&[dir.path().to_owned()]).unwrap();
     let markdown = &draft.report().markdown;
     let parts = markdown.matches("](plots/throughput-clients").count();
     assert!(parts > 1, "{markdown}");
@@ -336,7 +335,12 @@ fn a_finding_names_the_end_of_a_sweep_that_has_no_valid_run() {
 fn a_dropped_experiment_loses_its_file_and_its_discussion_gets_a_note() {
     let dir = tempfile::tempdir().unwrap();
     let out = dir.path().join("paper");
-    let notes = |path| write_paper(&[path], &out).unwrap().left_out.concat();
+    let notes = |path| {
+        crate::write_default_paper(&[path], &out)
+            .unwrap()
+            .left_out
+            .concat()
+    };
     assert!(notes(sizes(dir.path(), "sizes")).contains("main.tex: discussion-sizes.tex."));
     fs::write(out.join("discussion-sizes.tex"), "Mine.").unwrap();
     assert!(

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use telegraft_analysis::report;
 use telegraft_formats::results::{LatencyUs, ResultDir, RunRow, latency_histogram};
 
 use super::experiments::{Edit, plain, results};
@@ -64,7 +63,7 @@ fn assert_close(found: &[f64], expected: &[f64], tolerance: f64) {
 /// and the report's first screen.
 fn texts(path: &Path) -> [String; 4] {
     let files = paper(&[path.to_owned()]);
-    let draft = report::draft(&[path.to_owned()]).unwrap();
+    let draft = crate::default_draft(&[path.to_owned()]).unwrap();
     let (first_screen, _) = draft.report().markdown.split_once("\n## ").unwrap();
     let name = path.file_name().unwrap().display();
     [
@@ -135,7 +134,7 @@ fn a_report_begins_with_its_finding_and_each_section_with_values() {
         |row| set_clients(row, 1, [900; 3], [1_000.0; 3]),
         |row| set_clients(row, 8, [1_800; 3], [3_000.0; 3]),
     ];
-    let draft = report::draft(&[results(dir.path(), "clients", &edits)]).unwrap();
+    let draft = crate::default_draft(&[results(dir.path(), "clients", &edits)]).unwrap();
     let page = &draft.report().markdown;
     let position = |start: &str| page.find(start).expect(page);
     assert!(position("Going from") < position("\n![").min(position("\n| ")));

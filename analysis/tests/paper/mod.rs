@@ -20,7 +20,7 @@ mod versions;
 use std::fs;
 use std::path::Path;
 
-use telegraft_analysis::report::{self, write_paper};
+use telegraft_analysis::report::{self};
 use telegraft_formats::results::{OrOther, RunRow};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::Transport;
@@ -245,7 +245,7 @@ fn the_first_of_several_directories_is_named_as_the_source_of_the_numbers() {
     let paths = ["ours", "mine"].map(|name| dir.path().join(name));
     sweep(&paths[0], 3, &[load(3, 64, 930, 1.0)]);
     sweep(&paths[1], 3, &[load(5, 8, 465, 1.0)]);
-    let origin = write_paper(&paths, &dir.path().join("paper"))
+    let origin = crate::write_default_paper(&paths, &dir.path().join("paper"))
         .unwrap()
         .origin;
     let (first, others) = origin.split_once("for experiments that it lacks").unwrap();

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use proptest::sample::subsequence;
 use serde_json::Value;
 use telegraft_analysis::AnalysisError;
-use telegraft_analysis::report::{Arguments, Draft, default_out, draft_of, write_paper_with};
+use telegraft_analysis::report::{Arguments, Draft, default_out, draft, write_paper};
 use telegraft_test_support::set_cells;
 
 use super::experiments::{delays, results, sizes};
@@ -25,7 +25,7 @@ fn arguments(root: &Path, line: &str) -> Arguments {
 }
 
 fn report(root: &Path, line: &str) -> Draft {
-    draft_of(&arguments(root, line), &[]).unwrap()
+    draft(&arguments(root, line), &[]).unwrap()
 }
 
 fn json(draft: &Draft) -> Value {
@@ -102,7 +102,7 @@ fn an_experiment_has_the_same_numbers_alone_in_a_report_and_in_a_paper() {
         let draft = report(root, &line);
         draft.write(&out).unwrap();
         let all = json(&draft);
-        write_paper_with(&arguments(root, &line), &[], &root.join("paper")).unwrap();
+        write_paper(&arguments(root, &line), &[], &root.join("paper")).unwrap();
         for (nth, (_, name, prefix)) in chosen.into_iter().enumerate() {
             let own = &alone[name];
             prop_assert_eq!(all["experiments"][nth]["name"].as_str(), Some(name));
@@ -205,7 +205,7 @@ fn the_newest_finished_measurement_of_a_program_counts() {
     fs::write(unfinished.join("bench.unfinished"), "later-t1\n").unwrap();
     let paper = |line| {
         let out = root.join("paper");
-        let paper = write_paper_with(&arguments(root, line), &[], &out).unwrap();
+        let paper = write_paper(&arguments(root, line), &[], &out).unwrap();
         (generated(&out), paper.left_out.join("\n"))
     };
     let (expected, _) = paper("new");
@@ -233,7 +233,7 @@ fn similar_names_and_too_many_experiments_are_refused() {
     let error = |names: &[String]| {
         let word = |name: &String| format!("{name}={}", data("well").display()).into();
         let words: Vec<PathBuf> = names.iter().map(word).collect();
-        draft_of(&Arguments::parse(&words).unwrap(), &[]).unwrap_err()
+        draft(&Arguments::parse(&words).unwrap(), &[]).unwrap_err()
     };
     let similar = error(&["rtt<10ms", "rtt>10ms"].map(String::from));
     assert!(matches!(similar, AnalysisError::SimilarNames { .. }));

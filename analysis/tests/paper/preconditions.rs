@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::Path;
 
-use telegraft_analysis::report;
 use telegraft_formats::results::{ArrivalModel, RunRow};
 use telegraft_formats::suite::{self, Overrides};
 use telegraft_test_support::{ensure_column, set_cells};
@@ -18,7 +17,7 @@ fn set_column(results: &Path, column: &str, value: &str) {
 }
 
 fn markdown(results: &Path) -> String {
-    report::draft(&[results.to_owned()])
+    crate::default_draft(&[results.to_owned()])
         .unwrap()
         .report()
         .markdown
@@ -214,7 +213,7 @@ fn a_sweep_covers_only_the_questions_that_its_valid_runs_measure() {
     }
     let out = tempfile::tempdir().unwrap();
     let unanswered = || {
-        report::write_paper(&[dir.path().to_owned()], out.path())
+        crate::write_default_paper(&[dir.path().to_owned()], out.path())
             .unwrap()
             .unanswered
     };

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 
 use proptest::prelude::*;
 use proptest::sample::subsequence;
-use telegraft_analysis::report::{Arguments, draft_of};
-use telegraft_analysis::write_up::write_up_with;
+use telegraft_analysis::report::{Arguments, draft};
+use telegraft_analysis::write_up::write_up;
 
 use super::experiments::{Edit, delays, plain, results, set_size, sizes};
 use super::revising::{Project, clients, crash, set_clients};
@@ -67,7 +67,7 @@ impl Project {
         let start = format!("a <!-- telegraft:value {key} -->");
         let end = "<!-- /telegraft -->";
         fs::write(&file, format!("{start}?{end}")).unwrap();
-        let outcome = write_up_with(&words, &[], self.root(), &file, false);
+        let outcome = write_up(&words, &[], self.root(), &file, false);
         let text = fs::read_to_string(file).unwrap();
         let value = text.replace(&start, "").replace(end, "");
         match outcome {
@@ -155,7 +155,7 @@ fn the_error_of_a_shared_name_lists_a_name_for_each_value() {
     sizes(project.root(), "sizes");
     delays(project.root(), "delays");
     let arguments = ["sizes", "delays"].map(|name| project.argument(name));
-    let draft = draft_of(&Arguments::parse(&arguments).unwrap(), &[]).unwrap();
+    let draft = draft(&Arguments::parse(&arguments).unwrap(), &[]).unwrap();
     let report = project.root().join("report");
     draft.write(&report).unwrap();
     let in_report = parse(&fs::read_to_string(report.join("tables/values.tex")).unwrap());

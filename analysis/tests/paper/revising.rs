@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use proptest::prelude::*;
 use proptest::sample::subsequence;
-use telegraft_analysis::report::{Arguments, Paper, write_paper_with};
+use telegraft_analysis::report::{Arguments, Paper, write_paper};
 use telegraft_formats::results::RunRow;
 
 use super::experiments::{
@@ -42,7 +42,7 @@ impl Project {
     /// Runs the command with these arguments, whose directories are below the root.
     pub(super) fn generate(&self, line: &str) -> (Files, Paper) {
         let words: Vec<PathBuf> = line.split(' ').map(|word| self.argument(word)).collect();
-        let paper = write_paper_with(&Arguments::parse(&words).unwrap(), &[], &self.out()).unwrap();
+        let paper = write_paper(&Arguments::parse(&words).unwrap(), &[], &self.out()).unwrap();
         (generated(&self.out()), paper)
     }
 

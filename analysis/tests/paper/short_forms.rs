@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use telegraft_analysis::report::{Arguments, write_paper_with};
+use telegraft_analysis::report::{Arguments, write_paper};
 use telegraft_test_support::set_cells;
 
 use super::experiments::{delays, plain, results, sizes};
@@ -60,7 +60,7 @@ fn named_experiments_have_their_names_and_share_their_caveat() {
         PathBuf::from(format!("{name}={}", path.display()))
     });
     let out = dir.path().join("paper");
-    write_paper_with(&Arguments::parse(&words).unwrap(), &[], &out).unwrap();
+    write_paper(&Arguments::parse(&words).unwrap(), &[], &out).unwrap();
     let files = generated(&out);
     for file in ["abstract.tex", "conclusions.tex"] {
         let text = &files[file];

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use telegraft_analysis::report::{self, write_paper};
+use telegraft_analysis::report::{self};
 
 use super::{load, paper};
 use crate::fixtures::{Variant, sweep};
@@ -44,7 +44,7 @@ fn only_configurations_with_an_slo_are_counted() {
 #[test]
 fn the_design_names_checkpoints() {
     let out = tempfile::tempdir().unwrap();
-    write_paper(&[crate::data("well")], out.path()).unwrap();
+    crate::write_default_paper(&[crate::data("well")], out.path()).unwrap();
     let main = fs::read_to_string(out.path().join("main.tex")).unwrap();
     let persistence = main
         .lines()

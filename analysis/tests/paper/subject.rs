@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::json;
 use telegraft_analysis::compare;
-use telegraft_analysis::report::{self, Question, Summary, write_paper};
+use telegraft_analysis::report::{Question, Summary};
 use telegraft_analysis::stats::NOISE;
 use telegraft_formats::systems::{Promise, Promises};
 
@@ -72,7 +72,7 @@ pub(super) fn generated(out: &Path) -> BTreeMap<String, String> {
 /// shows, and these have no entries of their own.
 pub(super) fn paper(paths: &[PathBuf]) -> BTreeMap<String, String> {
     let out = tempfile::tempdir().unwrap();
-    write_paper(paths, out.path()).unwrap();
+    crate::write_default_paper(paths, out.path()).unwrap();
     let mut files = generated(out.path());
     let pieces: Vec<_> = files
         .extract_if(.., |name, _| name.contains('/') && name.ends_with(".tex"))
@@ -92,7 +92,7 @@ pub(super) fn paper(paths: &[PathBuf]) -> BTreeMap<String, String> {
 }
 
 pub(super) fn summary(paths: &[PathBuf]) -> Summary {
-    report::draft(paths).unwrap().summary().clone()
+    crate::default_draft(paths).unwrap().summary().clone()
 }
 
 #[track_caller]
@@ -167,7 +167,7 @@ fn the_violation_of_another_system_is_named_in_the_report_and_not_in_the_paper()
     let suffix = together.verdict.strip_prefix(&alone.verdict).unwrap();
     assert!(suffix.contains("telegraft, failed"), "{suffix}");
     assert_eq!(together.consistent, Some(false));
-    let written = write_paper(&paths, &dir.path().join("paper")).unwrap();
+    let written = crate::write_default_paper(&paths, &dir.path().join("paper")).unwrap();
     assert!(written.left_out.concat().contains("telegraft, failed"));
 }
 

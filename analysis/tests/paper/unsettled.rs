@@ -1,6 +1,6 @@
 //! A wide confidence interval is called inconclusive, and never "no difference".
 
-use telegraft_analysis::report::{self, Question};
+use telegraft_analysis::report::Question;
 
 use super::{load, paper};
 use crate::fixtures::{Variant, sweep};
@@ -26,7 +26,7 @@ fn an_inconclusive_cost_has_its_estimate_its_interval_and_the_evidence_of_other_
     ];
     sweep(dir.path(), 3, &variants);
     let other_loads = "Across 3 loads, 3 replicas were slower than 1 in 8 of 9 paired trials. The change is significant for 1 of these loads: ";
-    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    let draft = crate::default_draft(&[dir.path().to_owned()]).unwrap();
     let mut answers = draft.summary().answers.iter();
     let answer = &answers
         .find(|answer| answer.question == Question::Replicas)

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use telegraft_analysis::report::{Question, write_paper};
+use telegraft_analysis::report::Question;
 
 use super::subject::{paper, program_results, program_variant, summary};
 use crate::fixtures::{Variant, sweep};
@@ -145,7 +145,7 @@ fn a_main_tex_without_the_versions_section_gets_a_note() {
     let paths = [versions(dir.path())];
     let out = dir.path().join("paper");
     let has_note = || {
-        let notes = write_paper(&paths, &out).unwrap().left_out;
+        let notes = crate::write_default_paper(&paths, &out).unwrap().left_out;
         notes.concat().contains("main.tex lacks")
     };
     assert!(!has_note());

@@ -12,7 +12,6 @@ use std::path::{Path, PathBuf};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::Value;
-use telegraft_analysis::report;
 use telegraft_analysis::report::query::{
     PlotFormat, PlotLayout, Query, QueryError, TableFormat, TableLayout,
 };
@@ -98,7 +97,10 @@ pub(crate) fn table(query: &Query, rows: &str, cols: &str, metrics: &str) -> Vec
 }
 
 fn report_tables(path: &Path) -> Value {
-    let json = report::draft(&[path.to_owned()]).unwrap().json().unwrap();
+    let json = crate::default_draft(&[path.to_owned()])
+        .unwrap()
+        .json()
+        .unwrap();
     serde_json::from_str::<Value>(&json).unwrap()["tables"].take()
 }
 
@@ -264,7 +266,10 @@ fn ratios_equal_the_report() {
 #[test]
 fn invalid_runs_and_violations_stay_visible() {
     let query = query(&data("troubled"));
-    let summary = report::draft(&query.paths).unwrap().summary().clone();
+    let summary = crate::default_draft(&query.paths)
+        .unwrap()
+        .summary()
+        .clone();
     assert_eq!(summary.consistent, Some(false));
     assert!(
         table(&query, "", "", "")

@@ -36,7 +36,11 @@ slo = { send = { response_p95 = "7ms" }, all = { response_p99 = "1s" } }
 
 fn markdown(directories: &[&Path]) -> String {
     let paths: Vec<_> = directories.iter().map(|path| path.to_path_buf()).collect();
-    report::draft(&paths).unwrap().report().markdown.clone()
+    crate::default_draft(&paths)
+        .unwrap()
+        .report()
+        .markdown
+        .clone()
 }
 
 #[test]
@@ -110,7 +114,7 @@ fn searches_are_named_by_what_differs_and_keep_their_finished_repeats() {
     .unwrap();
     fs::write(tuesday.join("find-max.unfinished"), "3").unwrap();
 
-    let json = report::draft(&[dir.path().to_owned()])
+    let json = crate::default_draft(&[dir.path().to_owned()])
         .unwrap()
         .json()
         .unwrap();
@@ -135,7 +139,7 @@ fn searches_are_named_by_what_differs_and_keep_their_finished_repeats() {
         );
     }
     let paper = dir.path().join("paper");
-    report::write_paper(&[monday, tuesday], &paper).unwrap();
+    crate::write_default_paper(&[monday, tuesday], &paper).unwrap();
     let files = crate::files(&paper.join("generated")).into_iter();
     let mut texts = files.filter_map(|(_, bytes)| String::from_utf8(bytes).ok());
     assert!(texts.any(|text| text.contains("SLO") && text.contains("7ms")));
@@ -276,7 +280,7 @@ fn each_output_gives_the_lowest_failing_rates_and_the_number_of_estimates() {
         markdown(&[&three]).contains("median estimate, the lowest failing rate was 1,000 ops/s.")
     );
     assert!(saved_table(&three, TableFormat::Markdown).contains("span 600 to 1,400 ops/s."));
-    let json = report::draft(&[dir.path().to_owned()])
+    let json = crate::default_draft(&[dir.path().to_owned()])
         .unwrap()
         .json()
         .unwrap();
@@ -396,7 +400,7 @@ fn a_row_that_pools_probes_which_disagreed_has_an_explanation() {
     let missed = at_result().filter(|row| !row.meets).count();
     let count = format!("{missed} of {} valid probes", at_result().count());
 
-    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    let draft = crate::default_draft(&[dir.path().to_owned()]).unwrap();
     draft.write(dir.path()).unwrap();
     let layout = TableLayout {
         metrics: vec!["p99".to_owned()],
@@ -415,7 +419,7 @@ fn a_row_that_pools_probes_which_disagreed_has_an_explanation() {
         assert!(reason.contains("judges each probe separately"), "{text}");
     }
     let paper = dir.path().join("paper");
-    report::write_paper(&[dir.path().to_owned()], &paper).unwrap();
+    crate::write_default_paper(&[dir.path().to_owned()], &paper).unwrap();
     let text = fs::read_to_string(paper.join("generated/abstract.tex")).unwrap();
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(text.contains(&format!("{count} missed the SLO")), "{text}");

@@ -141,7 +141,7 @@ fn coverage_gaps_reach_the_summary_and_the_paper() {
     file.skipped = vec!["`bench` shows whether writes are synced".to_owned()];
     file.passed_over = vec!["kill at 3s: no replica is left".to_owned()];
     fs::write(verdict_path(&path), serde_json::to_vec(&file).unwrap()).unwrap();
-    let draft = report::draft(std::slice::from_ref(&path)).unwrap();
+    let draft = crate::default_draft(std::slice::from_ref(&path)).unwrap();
     let generated = crate::paper::paper(&path);
     let answer = generated("consistency-answer");
     for text in [&draft.summary().notes.concat(), &answer] {

@@ -20,7 +20,7 @@ const INTERVALS_HEADER: &str = "schema_version,run_id,second,op,ok,failed,unknow
     response_max_us,failures,unfinished,retries,service_p50_us,service_p99_us,queued,ok_per_100ms";
 
 fn draft(path: &Path) -> Draft {
-    report::draft(&[path.to_owned()]).unwrap()
+    crate::default_draft(&[path.to_owned()]).unwrap()
 }
 
 fn printed(draft: &Draft) -> String {
@@ -238,7 +238,7 @@ fn chosen_percentiles_reach_every_format() {
     // Each of the three latencies applies to a third of the operations.
     crate::fixtures::trials(&paths[0], &[1_000, 2_000, 100_000], 0);
     let chosen = ["66.67", "p9.9", "66.66%", "9.90"].map(|name| name.parse().unwrap());
-    let draft = report::draft_with(&paths, &chosen).unwrap();
+    let draft = report::draft(&report::Arguments::unnamed(&paths), &chosen).unwrap();
     let parts = ["p9.9 ms p66.66 ms p66.67 ms", "1.00 2.00 100"];
     assert_order(&draft.report().terminal, &["p66.67 100 ms"]);
     assert_order(&printed(&draft), &parts);
@@ -277,7 +277,10 @@ fn the_percentiles_of_a_suite_apply_unless_others_are_chosen() {
     let opened = open(file.to_str().unwrap(), &Overrides::default()).unwrap();
     fs::write(&file, stored_text(&opened.suite, &opened.options, "nonce")).unwrap();
     assert_order(&printed(&draft(copy.path())), &["ceiling p95 ms p99.99 ms"]);
-    let other = report::draft_with(&[copy.path().to_owned()], &[Percentile::per_mille(750)]);
+    let other = report::draft(
+        &report::Arguments::unnamed(&[copy.path().to_owned()]),
+        &[Percentile::per_mille(750)],
+    );
     assert_order(&printed(&other.unwrap()), &["ceiling p75 ms audit"]);
 }
 

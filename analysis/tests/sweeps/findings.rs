@@ -135,7 +135,7 @@ fn an_open_loop_is_judged_by_latency_unless_it_falls_behind() {
         });
         let dir = tempfile::tempdir().unwrap();
         sweep(dir.path(), 3, &variants);
-        let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+        let draft = crate::default_draft(&[dir.path().to_owned()]).unwrap();
         assert_eq!(json(&draft)["effects"][0]["metric"], metric);
     }
 }
@@ -146,7 +146,7 @@ fn a_p99_of_fewer_than_100_operations_is_marked_but_stays_a_number() {
     for (ok, marks) in [(1, 2), (84, 1), (85, 0)] {
         let dir = tempfile::tempdir().unwrap();
         sweep(dir.path(), 1, &[variant(move |row| row.ok = ok)]);
-        let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+        let draft = crate::default_draft(&[dir.path().to_owned()]).unwrap();
         for text in [&draft.styled_summary(""), &draft.report().markdown] {
             let is_row = |line: &&str| line.trim_start_matches("| ").starts_with("write-heavy ");
             assert_eq!(
@@ -183,7 +183,7 @@ fn a_ratio_says_if_it_spans_directories() {
         sweep(&paths[0], 3, &[variant(|_| {})]);
         sweep(&paths[1], 3, &[changed()]);
         assert_has(
-            answer(&report::draft(&paths).unwrap(), question),
+            answer(&crate::default_draft(&paths).unwrap(), question),
             &[values, "directories"],
         );
         let (_dir, together) = reported(3, &[variant(|_| {}), changed()]);
@@ -278,7 +278,7 @@ fn a_curve_saturates_at_the_first_rate_whose_valid_trials_fall_behind() {
     });
     let dir = tempfile::tempdir().unwrap();
     sweep(dir.path(), 3, &variants);
-    let report = json(&report::draft(&[dir.path().to_owned()]).unwrap());
+    let report = json(&crate::default_draft(&[dir.path().to_owned()]).unwrap());
     let row = &report["tables"]["saturation"]["rows"][0];
     assert_eq!(row["sustained_per_s"].as_f64(), Some(1_000.0), "{row}");
     assert_eq!(row["overloaded_per_s"].as_f64(), Some(2_000.0), "{row}");
@@ -313,7 +313,7 @@ fn saturation_with_bad_trials(bad_rates: &'static [u32], unfinished: u64) -> [Op
             row.iter().any(|cell| *cell == run)
         });
     }
-    let report = json(&report::draft(&[dir.path().to_owned()]).unwrap());
+    let report = json(&crate::default_draft(&[dir.path().to_owned()]).unwrap());
     let row = &report["tables"]["saturation"]["rows"][0];
     ["sustained_per_s", "overloaded_per_s"].map(|column| row[column].as_f64())
 }
@@ -375,7 +375,7 @@ fn a_printed_command_has_the_rate_as_it_was_typed() {
     });
     let dir = tempfile::tempdir().unwrap();
     sweep(dir.path(), 3, &variants);
-    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    let draft = crate::default_draft(&[dir.path().to_owned()]).unwrap();
     assert_has(&draft.report().markdown, &["--relative-to rate=2000"]);
 }
 
@@ -460,7 +460,7 @@ fn saturation_names_the_rates_without_a_valid_run() {
     });
     let dir = tempfile::tempdir().unwrap();
     sweep(dir.path(), 3, &variants);
-    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    let draft = crate::default_draft(&[dir.path().to_owned()]).unwrap();
     assert_has(
         answer(&draft, Question::Sweep),
         &["at least 500", "no valid run with 2,000"],

@@ -20,7 +20,7 @@ fn reported(trials: u32, variants: &[Variant]) -> (TempDir, Draft) {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("results");
     sweep(&path, trials, variants);
-    let draft = report::draft(std::slice::from_ref(&path)).unwrap();
+    let draft = crate::default_draft(std::slice::from_ref(&path)).unwrap();
     draft.write(&path).unwrap();
     crate::agreement::check(&draft);
     (dir, draft)

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
-use telegraft_analysis::write_up::write_up_with;
+use telegraft_analysis::write_up::write_up;
 use telegraft_formats::results::{EventRow, ResultDir, SCHEMA_VERSION};
 use telegraft_test_support::{ensure_column, set_cells};
 
@@ -81,7 +81,7 @@ fn abstract_text(paths: &[PathBuf]) -> String {
 
 fn paper_text(paths: &[PathBuf], part: &str) -> String {
     let out = tempfile::tempdir().unwrap();
-    report::write_paper(paths, out.path()).unwrap();
+    crate::write_default_paper(paths, out.path()).unwrap();
     let text = fs::read_to_string(out.path().join(format!("generated/{part}.tex"))).unwrap();
     let text = text.replace('~', " ").replace("\\allowbreak{}", "");
     text.split_whitespace().collect::<Vec<_>>().join(" ")
@@ -92,7 +92,7 @@ fn finding_of_experiment(path: &Path) -> String {
     let out = tempfile::tempdir().unwrap();
     let word = format!("named={}", path.display());
     let arguments = report::Arguments::parse(&[word.into()]).unwrap();
-    report::write_paper_with(&arguments, &[], out.path()).unwrap();
+    report::write_paper(&arguments, &[], out.path()).unwrap();
     let text = fs::read_to_string(out.path().join("generated/named/finding.tex")).unwrap();
     let text = text.replace('~', " ").replace("\\allowbreak{}", "");
     let text = text.replace("\\,\\%", " %").replace("$-$", "−");
@@ -100,7 +100,11 @@ fn finding_of_experiment(path: &Path) -> String {
 }
 
 fn markdown(paths: &[PathBuf]) -> String {
-    report::draft(paths).unwrap().report().markdown.clone()
+    crate::default_draft(paths)
+        .unwrap()
+        .report()
+        .markdown
+        .clone()
 }
 
 fn first_screen(paths: &[PathBuf]) -> String {
@@ -226,7 +230,7 @@ fn the_system_that_was_named_first_is_the_baseline_and_the_files_keep_their_rows
     ];
     let suite = format!("systems = [\"old\", \"new\"]\n{SUITE}");
     let paths = [results(dir.path(), "versions", &suite, variants)];
-    let draft = report::draft(&paths).unwrap();
+    let draft = crate::default_draft(&paths).unwrap();
     for text in [&draft.styled_summary(""), &draft.report().markdown] {
         assert!(text.contains("old → new"), "{text}");
         assert!(!text.contains("new → old"), "{text}");
@@ -238,7 +242,7 @@ fn the_system_that_was_named_first_is_the_baseline_and_the_files_keep_their_rows
         "<!-- telegraft:table effects -->\n<!-- /telegraft -->\n",
     )
     .unwrap();
-    write_up_with(&paths, &[], &paths[0], &file, false).unwrap();
+    write_up(&paths, &[], &paths[0], &file, false).unwrap();
     for file in [file, paths[0].join("tables/effects.md")] {
         let text = fs::read_to_string(file).unwrap();
         assert!(text.contains("old → new"), "{text}");

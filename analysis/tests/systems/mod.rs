@@ -5,7 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use telegraft_analysis::compare::{self, Setting};
-use telegraft_analysis::report::{self, Draft, Question};
+use telegraft_analysis::report::{Draft, Question};
 use telegraft_analysis::stats::NOISE;
 use telegraft_formats::results::{DelayBy, RunRow};
 use telegraft_formats::systems::Promise;
@@ -25,7 +25,7 @@ fn write_systems(systems: &[SystemFixture]) -> (TempDir, [PathBuf; 1]) {
 }
 
 fn write_and_check_report(paths: &[PathBuf]) -> Draft {
-    let draft = report::draft(paths).unwrap();
+    let draft = crate::default_draft(paths).unwrap();
     draft.write(&paths[0]).unwrap();
     crate::agreement::check(&draft);
     draft
@@ -33,7 +33,7 @@ fn write_and_check_report(paths: &[PathBuf]) -> Draft {
 
 /// Returns some columns of each row of a table.
 fn table(paths: &[PathBuf], name: &str, columns: &[&str]) -> Vec<String> {
-    let json = report::draft(paths).unwrap().json().unwrap();
+    let json = crate::default_draft(paths).unwrap().json().unwrap();
     let json: serde_json::Value = serde_json::from_str(&json).unwrap();
     let rows = json["tables"][name]["rows"].as_array().unwrap().iter();
     let cells = |row: &serde_json::Value| {
@@ -166,7 +166,7 @@ fn delays_of_different_mechanisms_are_kept_apart_or_warned_of() {
         "network delay was injected by replicas on one side and by proxies on the other",
     );
 
-    let both = report::draft(&[replicas, proxies].concat()).unwrap();
+    let both = crate::default_draft(&[replicas, proxies].concat()).unwrap();
     for mechanism in ["replicas", "proxies"] {
         assert_has(
             &both.report().markdown,

@@ -323,7 +323,8 @@ mod tests {
     fn json_has_tables_findings_runs_and_configurations() {
         let directory =
             std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/troubled");
-        let draft = report::draft(std::slice::from_ref(&directory)).expect("it is committed");
+        let arguments = report::Arguments::unnamed(std::slice::from_ref(&directory));
+        let draft = report::draft(&arguments, &[]).expect("it is committed");
         let data = Data::read(&[directory]).expect("it is committed");
         let mut table = Table::new("t", Text::default(), &[Column::number("n_ms", "n", "ms")]);
         table.row(vec![Cell::number(Some(1.5))]);

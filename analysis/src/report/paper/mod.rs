@@ -28,7 +28,7 @@ mod workloads;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write as _};
 use std::iter::zip;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use telegraft_formats::results::Percentile;
 
@@ -69,17 +69,13 @@ pub struct Paper {
     pub left_out: Vec<String>,
 }
 
-/// Writes the paper on the result directories `paths` into `out`, which is created if necessary.
+/// Writes the paper on some result directories into `out`, which is created if necessary. The table
+/// of response times shows these `percentiles`, or if there are none, the defaults.
 ///
 /// # Errors
 /// If the results cannot be read, a file cannot be written, or a file below `generated/` is not
 /// from this function.
-pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError> {
-    write_paper_with(&Arguments::unnamed(paths), &[], out)
-}
-
-/// Like [`write_paper`], with named experiments, and these percentiles in the table of response times.
-pub fn write_paper_with(
+pub fn write_paper(
     arguments: &Arguments,
     percentiles: &[Percentile],
     out: &Path,
