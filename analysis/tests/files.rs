@@ -24,7 +24,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::AnalysisError;
-use telegraft_analysis::report::Report;
+use telegraft_analysis::report::{self, Report};
 use telegraft_formats::results::{
     ClusterRow, EventKind, EventRow, LatencyUs, ProbeRow, ResultDir, SCHEMA_VERSION, StageRow,
 };

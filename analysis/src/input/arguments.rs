@@ -23,7 +23,7 @@ pub(crate) struct NamedPaths {
 
 impl Arguments {
     /// Returns arguments that name no experiment.
-    pub(crate) fn unnamed(paths: &[PathBuf]) -> Arguments {
+    pub fn unnamed(paths: &[PathBuf]) -> Arguments {
         Arguments {
             paths: paths.to_vec(),
             named: Vec::new(),

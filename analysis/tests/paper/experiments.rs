@@ -280,7 +280,7 @@ fn a_plot_that_the_report_splits_has_all_its_parts() {
     let grid = (1..=9).flat_map(|clients| (1..=9).map(move |replicas| (clients, replicas)));
     let dir = tempfile::tempdir().unwrap();
     steady_sweep(dir.path(), 1, &grid.map(variant).collect::<Vec<_>>());
-    let draft = telegraft_analysis::crate::default_draft(&[dir.path().to_owned()]).unwrap();
+    let draft = crate::default_draft(&[dir.path().to_owned()]).unwrap();
     let markdown = &draft.report().markdown;
     let parts = markdown.matches("](plots/throughput-clients").count();
     assert!(parts > 1, "{markdown}");

@@ -117,7 +117,7 @@ fn every_value_of_a_single_setting_is_compared_with_the_first() {
     let marker = "a <!-- telegraft:value effects/replicas/1 → 5/ratio --><!-- /telegraft -->";
     fs::write(&write_up, marker).unwrap();
     let results = [dir.path().join("results")];
-    telegraft_analysis::write_up::write_up(&results, &results[0], &write_up, false).unwrap();
+    telegraft_analysis::write_up::write_up(&results, &[], &results[0], &write_up, false).unwrap();
     assert_has(&fs::read_to_string(write_up).unwrap(), &["0.250"]);
 }
 
