@@ -524,7 +524,7 @@ fn columns_can_be_chosen_and_left_out() {
         ("Time = Created At, user=who, room=room_id", "0 ada R1 900"),
         ("time=created_at,text=words", "0 U1 lobby 32"),
         ("time=created_at,room=,size=", "0 U1 (no room) 128"),
-        ("time=created_at,user=room", "0 lobby (no room) 900"),
+        ("time=created_at,user=room,room=", "0 lobby (no room) 900"),
     ] {
         assert_eq!(sends(&read_with(text, columns, None).unwrap()), [send]);
     }

@@ -21,7 +21,7 @@ struct RunLength {
 /// total time under load.
 ///
 /// # Errors
-/// As for [`Suite::configurations`].
+/// As for [`Suite::resolve`].
 pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
     let configurations = suite.resolve()?;
     let mut text = format!("{}\n", suite.name);
