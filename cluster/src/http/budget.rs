@@ -83,6 +83,12 @@ pub(super) struct MemoryPermit {
     bytes: usize,
 }
 
+impl MemoryPermit {
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes
+    }
+}
+
 impl Drop for MemoryPermit {
     fn drop(&mut self) {
         let MemoryPermit { account, bytes } = self;

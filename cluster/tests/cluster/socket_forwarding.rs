@@ -1,15 +1,16 @@
 //! A follower forwards the sends of its sockets: in order, without waiting for responses, and at most once.
 
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use serde_json::json;
 use telegraft_cluster::chat::{Action, SessionKey};
 use telegraft_cluster::http::{HttpOptions, LeaderInfo, MAX_MESSAGE_BYTES, Refusal};
 use tokio::net::TcpListener;
+use tokio::time::sleep;
 
-use crate::http_support::{Cluster, Fake, Server, Socket, assert_problem};
+use crate::http_support::{Cluster, Fake, Server, Socket, assert_problem, soon};
 use crate::socket_requests::{leader, patient, send, slow_leader, writes_arrived};
 
 /// Returns the bodies of the sends that have reached a backend, in their order.
@@ -86,13 +87,14 @@ async fn keys_reach_the_leader_and_its_answers_reach_the_client() {
 /// Together the sockets have more open bytes than the leader reads from one socket.
 #[tokio::test]
 async fn sockets_keep_their_order_under_backpressure() {
-    const SENDS: usize = 5000;
+    const SENDS: usize = 2500;
+    const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
     let fake = slow_leader();
     let leader = Server::with(&fake, patient()).await;
     let follower = Server::with(&Fake::follower_of(Some(leader.url())), patient()).await;
     let bodies = |name: &'static str| (0..SENDS).map(move |nth| format!("{name}{nth}"));
     let mut sockets = Vec::new();
-    for name in ["a", "b"] {
+    for name in NAMES {
         let mut socket = Socket::open(&follower).await;
         socket
             .send_all(bodies(name).enumerate().map(|(id, body)| send(id, &body)))
@@ -101,13 +103,110 @@ async fn sockets_keep_their_order_under_backpressure() {
         sockets.push(socket);
     }
     let mut arrived = take_bodies(&fake);
-    assert!(arrived.len() < 2 * SENDS);
-    fake.gate.add_permits(2 * SENDS);
+    assert!(arrived.len() < NAMES.len() * SENDS);
+    fake.gate.add_permits(NAMES.len() * SENDS);
     for socket in &mut sockets {
         assert_eq!(statuses(socket, SENDS).await, [201; SENDS]);
     }
     arrived.extend(take_bodies(&fake));
-    assert!(arrived.into_iter().eq(bodies("a").chain(bodies("b"))));
+    for name in NAMES {
+        let own = arrived
+            .iter()
+            .filter(|body| body.starts_with(name.as_bytes()));
+        assert!(own.cloned().eq(bodies(name)), "{name}");
+    }
+}
+
+#[tokio::test]
+async fn one_socket_takes_only_a_quarter_of_the_relay() {
+    const SENDS: usize = 5000;
+    let fake = slow_leader();
+    let leader = Server::with(&fake, patient()).await;
+    let follower = Server::with(&Fake::follower_of(Some(leader.url())), patient()).await;
+    // All frames have the same length, and each is charged 2 KiB more.
+    let ids = 10_000..10_000 + SENDS;
+    let frame = |id: usize| send(id, &id.to_string());
+    let quarter = (4_usize << 20).div_ceil(frame(ids.start).to_string().len() + 2048);
+    let mut busy = Socket::open(&follower).await;
+    busy.send_all(ids.clone().map(frame)).await;
+    assert_all_open(&mut busy).await;
+    let mut other = Socket::open(&follower).await;
+    other.send_all([send(0, "other")]).await;
+    writes_arrived(&fake, quarter + 1).await;
+    let mut arrived = take_bodies(&fake);
+    assert_eq!(arrived.pop().unwrap(), "other");
+    assert_eq!(arrived.len(), quarter);
+
+    fake.gate.add_permits(SENDS + 1);
+    assert_eq!(statuses(&mut other, 1).await, [201]);
+    assert_eq!(statuses(&mut busy, SENDS).await, [201; SENDS]);
+    arrived.extend(take_bodies(&fake));
+    assert!(arrived.into_iter().eq(ids.map(|id| id.to_string())));
+}
+
+/// Starts a follower. Its relay opens only once a leader serves on the returned port.
+async fn follower_of_port(deadline: Duration) -> (Server, TcpListener) {
+    let port = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", port.local_addr().unwrap());
+    let options = HttpOptions {
+        deadline,
+        ..patient()
+    };
+    (
+        Server::with(&Fake::follower_of(Some(url)), options).await,
+        port,
+    )
+}
+
+const DEADLINE: Duration = Duration::from_secs(5);
+/// More than half of [`DEADLINE`].
+const OPENING_TIME: Duration = Duration::from_millis(2700);
+
+#[tokio::test]
+async fn opening_the_relay_does_not_count_as_queueing() {
+    let (follower, port) = follower_of_port(DEADLINE).await;
+    let mut socket = Socket::open(&follower).await;
+    socket.send_all([send(0, "x")]).await;
+    assert_all_open(&mut socket).await;
+    sleep(OPENING_TIME).await;
+    let _leader = Server::on(port, &leader(), patient());
+    assert_eq!(statuses(&mut socket, 1).await, [201]);
+}
+
+#[tokio::test]
+async fn a_send_whose_deadline_passes_while_the_relay_opens_is_not_written() {
+    let (follower, port) = follower_of_port(Duration::from_secs(1)).await;
+    let mut socket = Socket::open(&follower).await;
+    assert_problem(
+        &socket.ask(send(0, "late")).await,
+        503,
+        "leader-unreachable",
+    );
+    let fake = leader();
+    let _leader = Server::on(port, &fake, patient());
+    let retrying = async { while socket.ask(send(1, "next")).await["status"] != 201 {} };
+    soon("a send succeeds", retrying).await;
+    assert_eq!(take_bodies(&fake)[0], "next");
+}
+
+#[tokio::test]
+async fn the_wait_at_the_follower_counts_against_the_deadline() {
+    let (follower, port) = follower_of_port(DEADLINE).await;
+    let mut socket = Socket::open(&follower).await;
+    let began = Instant::now();
+    socket.send_all([send(0, "overdue")]).await;
+    sleep(OPENING_TIME).await;
+    let fake = slow_leader();
+    let _leader = Server::on(port, &fake, patient());
+    assert_problem(&socket.receive().await, 504, "unanswered");
+    let (took, due) = (began.elapsed(), DEADLINE + Duration::from_secs(1));
+    assert!(took >= due && took < due + OPENING_TIME / 2, "{took:?}");
+
+    // The leader's late answer is dropped, and the socket goes on.
+    fake.gate.add_permits(2);
+    let answer = socket.ask(send(1, "next")).await;
+    assert_eq!((&answer["id"], &answer["status"]), (&json!(1), &json!(201)));
+    assert_eq!(take_bodies(&fake), ["overdue", "next"]);
 }
 
 #[tokio::test]

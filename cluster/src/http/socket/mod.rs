@@ -52,6 +52,9 @@ const REQUEST_OVERHEAD_BYTES: usize = 2 << 10;
 /// The limit for one socket is no higher than a leader's limit for uncommitted proposals.
 const MAX_REQUEST_BYTES: usize = 256 << 20;
 const MAX_REQUEST_BYTES_PER_SOCKET: usize = 16 << 20;
+/// The most bytes of one socket's requests in relays. All sockets share a relay, whose window is the leader's limit for one
+/// socket. Further sends wait, so that other clients still get through.
+const MAX_FORWARDED_BYTES_PER_SOCKET: usize = MAX_REQUEST_BYTES_PER_SOCKET / 4;
 /// The most bytes of unwritten pages, in total and per socket (about 900 pages). A socket at its limit fetches no page.
 const MAX_PAGE_BYTES: usize = 256 << 20;
 const MAX_PAGE_BYTES_PER_SOCKET: usize = 64 << 20;
@@ -85,6 +88,7 @@ pub(super) struct Handshake {
 pub(super) struct Sockets {
     rounds: Rounds,
     requests: Arc<Pool>,
+    forwarded: Arc<Pool>,
     pages: Arc<Pool>,
     long_pages: Semaphore,
     long_frames: Memory,
@@ -97,6 +101,7 @@ impl Sockets {
         Sockets {
             rounds: Rounds::default(),
             requests: Pool::new(MAX_REQUEST_BYTES, MAX_REQUEST_BYTES_PER_SOCKET),
+            forwarded: Pool::new(MAX_REQUEST_BYTES, MAX_FORWARDED_BYTES_PER_SOCKET),
             pages: Pool::new(MAX_PAGE_BYTES, MAX_PAGE_BYTES_PER_SOCKET),
             long_pages: Semaphore::new((max_connections / 4).clamp(1, MAX_LONG_PAGES)),
             long_frames: Memory::new(MAX_LONG_FRAME_BYTES, "too many sockets send long frames"),

@@ -4,10 +4,13 @@
 //! send waits for the response to an earlier one. Separate HTTP requests would overtake each other.
 //!
 //! ⚠ A relay never repeats a send, and never reconnects. When it ends, the sends that it has written get 504, because the
-//! leader may have proposed them. The others get 503.
+//! leader may have proposed them. The others get 503. A written send also gets 504 once [`MARGIN`] has passed after its
+//! deadline, which counts from its arrival at this replica.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::future::poll_fn;
+use std::mem::take;
+use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -18,7 +21,7 @@ use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error, Message};
@@ -27,6 +30,7 @@ use super::answer::Content;
 use super::{MAX_REQUEST_BYTES_PER_SOCKET, REQUEST_OVERHEAD_BYTES};
 use crate::http::api::{MessageSent, Problem};
 use crate::http::backend::{AnyBackend, NewSend};
+use crate::http::budget::MemoryPermit;
 use crate::http::forward::{Forwarder, MARGIN, MAX_IDLE_TIME, unanswered, unreachable};
 use crate::http::handler::Handler;
 use crate::http::problem::{Failure, seconds};
@@ -55,7 +59,7 @@ struct Target {
     deadline: Duration,
 }
 
-/// The queue of a relay. The budget for the open requests of all sockets bounds it.
+/// The queue of a relay. The budget for the forwarded sends of all sockets bounds it.
 #[derive(Clone, Debug)]
 pub(super) struct Relay(mpsc::UnboundedSender<Queued>);
 
@@ -69,6 +73,7 @@ struct Queued {
     send: NewSend,
     arrived: Instant,
     reply: oneshot::Sender<Content>,
+    share: MemoryPermit,
 }
 
 impl Relays {
@@ -90,6 +95,8 @@ impl Relays {
         let task = RelayTask {
             target,
             queue,
+            backlog: VecDeque::new(),
+            opened: None,
             written: BTreeMap::new(),
             written_bytes: 0,
             next_id: 0,
@@ -113,10 +120,14 @@ fn round_down(deadline: Duration) -> Duration {
     Duration::from_millis(ms - ms % 10_u64.pow(ms.ilog10().saturating_sub(1)))
 }
 
-/// Refuses a send that has waited half of its deadline. Its client may give up before the leader could answer, and after
-/// this 503 the client knows the outcome.
+/// How long a send may wait behind others. After that its client may give up before the leader could answer.
+pub(super) fn max_wait(deadline: Duration) -> Duration {
+    deadline / 2
+}
+
+/// Refuses a send that has waited too long. After this 503 the client knows the outcome.
 pub(super) fn check_wait(waited: Duration, deadline: Duration) -> Result<(), Failure> {
-    if waited > deadline / 2 {
+    if waited > max_wait(deadline) {
         return Err(Failure::overloaded(
             "the send has waited too long to be forwarded to the leader",
         ));
@@ -125,17 +136,20 @@ pub(super) fn check_wait(waited: Duration, deadline: Duration) -> Result<(), Fai
 }
 
 impl Relay {
-    /// Queues a send behind all earlier ones at once, and returns the future of its answer.
+    /// Queues a send behind all earlier ones at once, and returns the future of its answer. The relay keeps `share`
+    /// until the send is refused, or the leader has answered it.
     pub(super) fn forward(
         &self,
         send: NewSend,
         arrived: Instant,
+        share: MemoryPermit,
     ) -> impl Future<Output = Content> + use<> {
         let (reply, answer) = oneshot::channel();
         let queued = self.0.send(Queued {
             send,
             arrived,
             reply,
+            share,
         });
         let is_queued = queued.is_ok();
         async move {
@@ -175,12 +189,20 @@ struct Written {
     at: Instant,
     /// What the leader charges for it.
     bytes: usize,
-    reply: oneshot::Sender<Content>,
+    /// When the client gets 504 at the latest.
+    due: Instant,
+    /// None after that 504. The send still counts against the window, because the leader still charges for it.
+    reply: Option<oneshot::Sender<Content>>,
+    _share: MemoryPermit,
 }
 
 struct RelayTask {
     target: Target,
     queue: mpsc::UnboundedReceiver<Queued>,
+    /// The sends that were taken from `queue` to check their wait. They are written first.
+    backlog: VecDeque<Queued>,
+    /// When the leader accepted the WebSocket.
+    opened: Option<Instant>,
     /// By the id of their frames, so the oldest is first.
     written: BTreeMap<u64, Written>,
     written_bytes: usize,
@@ -205,11 +227,18 @@ impl RelayTask {
         let url = &self.target.url;
         self.queue.close();
         // Ignore the errors: a client's socket may be gone.
-        for written in self.written.into_values() {
+        for reply in self
+            .written
+            .into_values()
+            .filter_map(|written| written.reply)
+        {
             let failure = unanswered(format!("the leader at {url} has not answered: {end}"));
-            let _ = written.reply.send(failure.into());
+            let _ = reply.send(failure.into());
         }
         while let Some(queued) = self.queue.recv().await {
+            self.backlog.push_back(queued);
+        }
+        for queued in self.backlog {
             let failure = match &end {
                 End::NotOpened(failure) => failure.clone(),
                 end => unreachable(url, &end.to_string()),
@@ -219,17 +248,26 @@ impl RelayTask {
     }
 
     async fn relay(&mut self, forwarder: &Forwarder, authorization: Option<HeaderValue>) -> End {
-        let opening = forwarder.open_socket(&self.target.url, self.target.deadline, authorization);
-        let stream = match opening.await {
-            Ok(stream) => TokioIo::new(stream),
-            Err(failure) => return End::NotOpened(failure),
+        let url = self.target.url.clone();
+        let mut opening = pin!(forwarder.open_socket(&url, self.target.deadline, authorization));
+        let stream = loop {
+            tokio::select! {
+                opened = &mut opening => match opened {
+                    Ok(stream) => break TokioIo::new(stream),
+                    Err(failure) => return End::NotOpened(failure),
+                },
+                () = sleep(CHECK_INTERVAL) => self.refuse_late_sends(),
+            }
         };
+        self.opened = Some(Instant::now());
         let config = WebSocketConfig::default().read_buffer_size(READ_BYTES);
         let mut socket = WebSocketStream::from_raw_socket(stream, Role::Client, Some(config)).await;
         loop {
+            self.refuse_late_sends();
+            let next_check = self.give_up_overdue_sends();
             tokio::select! {
                 biased;
-                () = sleep(CHECK_INTERVAL) => {}
+                () = sleep_until(next_check) => {}
                 end = poll_fn(|context| match self.take_turn(&mut socket, context) {
                     Ok(()) => Poll::Pending,
                     Err(end) => Poll::Ready(end),
@@ -245,6 +283,61 @@ impl RelayTask {
                 _ => {}
             }
         }
+    }
+
+    /// Checks that a send may still be written. Opening the relay takes several round trips and is no sign of
+    /// overload, so that time counts only against the whole deadline.
+    fn check(&self, queued: &Queued, now: Instant) -> Result<(), Failure> {
+        let Target { url, deadline, .. } = &self.target;
+        if let Some(opened) = self.opened {
+            check_wait(
+                now.saturating_duration_since(queued.arrived.max(opened)),
+                *deadline,
+            )?;
+        }
+        if now >= queued.arrived + *deadline {
+            return Err(unreachable(
+                url,
+                "connecting to it has used up the send's deadline",
+            ));
+        }
+        Ok(())
+    }
+
+    /// Answers the queued sends that may not be written any more, also while the relay cannot write.
+    fn refuse_late_sends(&mut self) {
+        while let Ok(queued) = self.queue.try_recv() {
+            self.backlog.push_back(queued);
+        }
+        let now = Instant::now();
+        for queued in take(&mut self.backlog) {
+            match self.check(&queued, now) {
+                Ok(()) => self.backlog.push_back(queued),
+                // Ignore the error: the client's socket may be gone.
+                Err(failure) => drop(queued.reply.send(failure.into())),
+            }
+        }
+    }
+
+    /// Answers the written sends that are overdue with 504. Returns the time of the next check. A send that is written
+    /// until then is not due before it, because [`MARGIN`] is longer than [`CHECK_INTERVAL`].
+    fn give_up_overdue_sends(&mut self) -> Instant {
+        let now = Instant::now();
+        let mut next_check = now + CHECK_INTERVAL;
+        for written in self.written.values_mut() {
+            if written.due > now {
+                next_check = next_check.min(written.due);
+            } else if let Some(reply) = written.reply.take() {
+                let failure = unanswered(format!(
+                    "the leader at {} did not answer within {}",
+                    self.target.url,
+                    seconds(self.target.deadline + MARGIN)
+                ));
+                // Ignore the error: the client's socket may be gone.
+                let _ = reply.send(failure.into());
+            }
+        }
+        next_check
     }
 
     /// Reads the answers that have arrived, and writes the queued sends with one flush.
@@ -269,8 +362,10 @@ impl RelayTask {
                     let (id, content) = decode_answer(&text)?;
                     if let Some(written) = self.written.remove(&id) {
                         self.written_bytes -= written.bytes;
-                        // Ignore the error: the client's socket may be gone.
-                        let _ = written.reply.send(content);
+                        if let Some(reply) = written.reply {
+                            // Ignore the error: the client's socket may be gone.
+                            let _ = reply.send(content);
+                        }
                     }
                 }
                 Message::Close(_) => return Err(End::Closed),
@@ -290,14 +385,17 @@ impl RelayTask {
             {
                 return Ok(false);
             }
-            let queued = match self.queue.poll_recv(context) {
+            let next = match self.backlog.pop_front() {
+                Some(queued) => Poll::Ready(Some(queued)),
+                None => self.queue.poll_recv(context),
+            };
+            let queued = match next {
                 Poll::Ready(Some(queued)) => queued,
                 Poll::Ready(None) if self.written.is_empty() => return Err(End::Unused),
                 Poll::Ready(None) | Poll::Pending => return Ok(false),
             };
             self.last_used = now;
-            let waited = now.saturating_duration_since(queued.arrived);
-            if let Err(failure) = check_wait(waited, self.target.deadline) {
+            if let Err(failure) = self.check(&queued, now) {
                 let _ = queued.reply.send(failure.into());
                 continue;
             }
@@ -305,7 +403,9 @@ impl RelayTask {
             let written = Written {
                 at: now,
                 bytes: frame.len() + REQUEST_OVERHEAD_BYTES,
-                reply: queued.reply,
+                due: queued.arrived + self.target.deadline + MARGIN,
+                reply: Some(queued.reply),
+                _share: queued.share,
             };
             self.written_bytes += written.bytes;
             self.written.insert(self.next_id, written);

@@ -6,16 +6,18 @@
 
 use std::collections::VecDeque;
 use std::mem::take;
+use std::pin::Pin;
 use std::task::Context;
 use std::time::Duration;
 
-use tokio::time::Instant;
+use tokio::time::{Instant, Sleep, sleep_until};
 
 use super::Handshake;
 use super::answer::{Answer, PendingRequest};
-use super::relay::{Relay, check_wait};
+use super::relay::{Relay, check_wait, max_wait};
 use super::tasks::Tasks;
 use crate::http::backend::{NewSend, WriteResult};
+use crate::http::budget::Budget;
 use crate::http::handler::Handler;
 use crate::http::problem::Failure;
 
@@ -38,8 +40,12 @@ pub(super) struct Sends<'a> {
     handler: &'a Handler,
     handshake: Handshake,
     gathered: Batch,
-    /// The batches that wait until the sends on a former path are answered, with the time of their arrival.
+    /// The batches that wait for the answers on a former path or for `relay_share`, with the time of their arrival.
     waiting: VecDeque<(Instant, Batch)>,
+    /// Expires when the first batch in `waiting` must be refused.
+    wait_timer: Option<Pin<Box<Sleep>>>,
+    /// The bytes of this socket's sends in relays.
+    relay_share: Budget,
     /// The path of the sends in `proposed` or `forwarded`.
     path: Path,
     proposed: Tasks<'a, (Vec<PendingRequest>, Vec<WriteResult>)>,
@@ -53,6 +59,8 @@ impl<'a> Sends<'a> {
             handshake,
             gathered: Batch::default(),
             waiting: VecDeque::new(),
+            wait_timer: None,
+            relay_share: Budget::new(&handler.sockets.forwarded),
             path: Path::Local,
             proposed: Tasks::new(),
             forwarded: Tasks::new(),
@@ -71,6 +79,7 @@ impl<'a> Sends<'a> {
         if self.gathered.sends.is_empty() && self.waiting.is_empty() {
             return;
         }
+        self.wait_timer = None;
         let now = Instant::now();
         if !self.gathered.sends.is_empty() {
             self.waiting.push_back((now, take(&mut self.gathered)));
@@ -79,23 +88,44 @@ impl<'a> Sends<'a> {
             let waited = now - arrived;
             match check_wait(waited, self.handshake.send_deadline).and_then(|()| self.find_path()) {
                 Ok(path) if path != self.path && self.has_open_sends() => {
-                    self.waiting.push_front((arrived, batch));
-                    return;
+                    return self.hold(context, arrived, batch);
                 }
                 Ok(path) => {
-                    match &path {
-                        Path::Local => self.propose(batch, waited, answers),
-                        Path::Relay(relay) => self.forward(relay, batch, arrived),
-                    }
+                    let rest = match &path {
+                        Path::Local => {
+                            self.propose(batch, waited, answers);
+                            Batch::default()
+                        }
+                        Path::Relay(relay) => self.forward(context, relay, batch, arrived),
+                    };
                     self.path = path;
                     // This also lets the new tasks wake the socket.
                     self.collect(context, answers);
+                    if !rest.sends.is_empty() {
+                        return self.hold(context, arrived, rest);
+                    }
                 }
                 Err(failure) => {
                     let requests = batch.requests.into_iter();
                     answers.extend(requests.map(|request| request.answer(failure.clone())));
                 }
             }
+        }
+    }
+
+    /// Keeps a batch first in `waiting`, and wakes the socket once it has waited too long.
+    fn hold(&mut self, context: &mut Context<'_>, arrived: Instant, batch: Batch) {
+        self.waiting.push_front((arrived, batch));
+        let too_long = max_wait(self.handshake.send_deadline) + Duration::from_millis(1);
+        let timer = Box::pin(sleep_until(arrived + too_long));
+        if self
+            .wait_timer
+            .insert(timer)
+            .as_mut()
+            .poll(context)
+            .is_ready()
+        {
+            context.waker().wake_by_ref();
         }
     }
 
@@ -127,12 +157,25 @@ impl<'a> Sends<'a> {
         }
     }
 
-    fn forward(&mut self, relay: &Relay, batch: Batch, arrived: Instant) {
-        for (request, send) in batch.requests.into_iter().zip(batch.sends) {
-            let answer = relay.forward(send, arrived);
+    /// Forwards sends until the socket's share of the relay is used up, and returns the others.
+    fn forward(
+        &mut self,
+        context: &Context<'_>,
+        relay: &Relay,
+        batch: Batch,
+        arrived: Instant,
+    ) -> Batch {
+        let mut pairs = batch.requests.into_iter().zip(batch.sends);
+        while self.relay_share.has_capacity_or_wake(context)
+            && let Some((request, send)) = pairs.next()
+        {
+            let share = self.relay_share.charge(request.permit.bytes());
+            let answer = relay.forward(send, arrived, share);
             self.forwarded
                 .push(async move { request.answer(answer.await) });
         }
+        let (requests, sends) = pairs.unzip();
+        Batch { requests, sends }
     }
 
     fn collect(&mut self, context: &mut Context<'_>, answers: &mut VecDeque<Answer>) {
