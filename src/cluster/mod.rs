@@ -232,10 +232,11 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         supervisor.record_exit(id);
     }
     let serving = async {
-        let (Some(page), Some(replica)) = (page, running.first()) else {
+        let Some(page) = page else {
             return std::future::pending().await;
         };
-        let names = Names::load(&data_dir, &replica.url).await;
+        let urls: Vec<String> = running.iter().map(|replica| replica.url.clone()).collect();
+        let names = Names::load(&data_dir, &urls).await;
         page.serve(actions, view, names).await
     };
     let supervised = tokio::select! {
