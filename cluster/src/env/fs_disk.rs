@@ -33,8 +33,9 @@ impl Disk for FsDisk {
         }
         let parent = path.parent().unwrap_or(Path::new(""));
         self.create_dir_all(parent)?;
+        // Another process may create the directory first. A file in its place is an error.
         match DirBuilder::new().mode(DIRECTORY_MODE).create(path) {
-            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
+            Err(error) if !path.is_dir() => return Err(error),
             _ => {}
         }
         self.sync_dir(parent)

@@ -11,6 +11,7 @@ use rustix::process::{DumpableBehavior, dumpable_behavior};
 
 use super::ports::LOOPBACK;
 use super::{DiskLimit, Links, LocalError, Program};
+use crate::env::{Disk, FsDisk};
 use crate::log::Durability;
 use crate::node::{Mailbox, Retention};
 use crate::testbed::conditions::{Conditions, Uneven};
@@ -154,12 +155,13 @@ pub fn this_program() -> io::Result<PathBuf> {
     }
 }
 
-/// Creates the data directory and makes its path absolute.
+/// Creates the data directory for its owner only, and makes its path absolute.
 pub(super) fn absolute(mut options: LocalOptions) -> Result<LocalOptions, LocalError> {
     if options.replicas == 0 {
         return Err(LocalError::invalid("a cluster has at least one replica"));
     }
-    options.data_dir = fs::create_dir_all(&options.data_dir)
+    options.data_dir = FsDisk
+        .create_dir_all(&options.data_dir)
         .and_then(|()| fs::canonicalize(&options.data_dir))
         .map_err(LocalError::io(format!(
             "make the directory {}",
