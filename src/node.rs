@@ -227,7 +227,11 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         let mut interrupts = Interrupts::catch()?;
         let shutdown = Box::pin(async move { interrupts.next().await });
         node::run(env, settings, options, shutdown).await.map_err(|error| match error {
-            NodeError::Log(LogError::Corrupt { .. } | LogError::CutShort { .. }) => Failure::failed(format!(
+            NodeError::Log(LogError::CutShort { .. }) => Failure::failed(format!(
+                "{error}. Copy the directory again. Without a better copy, the other replicas must continue without this one: \
+                 `telegraft admin replace {id}` gives them a new one. If there is no other replica, use `telegraft recover`"
+            )),
+            NodeError::Log(LogError::Corrupt { .. }) => Failure::failed(format!(
                 "{error}. The other replicas must continue without this one: `telegraft admin replace {id}` gives them a new one"
             )),
             other => other.into(),
