@@ -92,12 +92,11 @@
   },
 
   /**
-   * Scrolls each table. A fixed column must keep its header, and cover no part of another cell's text.
+   * Scrolls each table. A fixed column must keep its header, and cover no part of another cell.
    * @returns {string[]}
    */
   fixedColumns() {
     const wrong = new Set();
-    const text = document.createRange();
     for (const box of document.querySelectorAll(".scroll:has(tbody th)")) {
       const name = box.querySelector("tbody th");
       if (getComputedStyle(name).position !== "sticky") continue;
@@ -107,10 +106,10 @@
         const edge = name.getBoundingClientRect().right;
         if (Math.abs(box.querySelector("thead th").getBoundingClientRect().right - edge) > 1)
           wrong.add(`the fixed column of ${table} loses its header`);
-        for (const cell of box.querySelectorAll("tbody tr:nth-child(-n + 20) td")) {
-          text.selectNodeContents(cell);
-          const shown = text.getBoundingClientRect();
-          if (shown.left < edge - 1 && shown.right > edge + 1)
+        for (const cell of box.querySelectorAll("tbody tr:first-child td")) {
+          const shown = cell.getBoundingClientRect();
+          // Scroll positions are rounded, and a cell's padding is far wider than that.
+          if (shown.left < edge - 2 && shown.right > edge + 2)
             wrong.add(`the fixed column of ${table} covers a part of a cell`);
         }
       }
