@@ -136,7 +136,7 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
         },
         Some((summary, document)) => Report {
             markdown: markdown::markdown(document),
-            terminal: combined::terminal::details(summary, document, &own_reports),
+            terminal: combined::terminal::details(&outline.whole, summary, document, &own_reports),
         },
     };
     drop(contexts);

@@ -152,6 +152,10 @@ fn a_users_table_does_not_replace_the_report_of_results() {
 fn a_cluster_size_from_another_directory_is_unpaired_or_excluded_with_a_reason() {
     let first = copy("well");
     let second = copy("well");
+    // Two searches with different loads would be two experiments.
+    for copy in [&first, &second] {
+        fs::remove_file(copy.path().join("find-max.csv")).unwrap();
+    }
     edit(&second.path().join("runs.csv"), |text| {
         let is_kept =
             |line: &&str| line.starts_with("schema") || line.contains("telegraft-1-write-heavy-t");

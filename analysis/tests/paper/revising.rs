@@ -334,7 +334,7 @@ fn named_experiments_add_up_and_may_share_a_directory() {
     results(project.root(), "base", &[|_| {}]);
     results(project.root(), "five", &[|row| set_size(row, 5)]);
     results(project.root(), "few", &[|row| set_clients(row, 8)]);
-    let line = "Run_1=base load=base,few run-one=five";
+    let line = "Run_1=base load=base,few Run_1=five";
     assert!(project.division(line).iter().eq(["base few", "base five"]));
     let (files, paper) = project.generate(line);
     assert_eq!(names(&files), ["run-1", "load"]);

@@ -513,7 +513,10 @@ fn a_point_that_another_build_adds_to_one_curve_removes_no_other_curve() {
     ];
     change_kernel(&paths[1]);
     let out = dir.path().join("out");
-    report::write_all(&paths, &out).unwrap();
+    // The directories differ in two settings, so only a name makes them one experiment.
+    let word = format!("one={},{}", paths[0].display(), paths[1].display());
+    let arguments = report::Arguments::parse(&[word.into()]).unwrap();
+    report::draft(&arguments, &[]).unwrap().write(&out).unwrap();
     for name in ["throughput-clients", "latency-clients"] {
         let plot = fs::read_to_string(out.join(format!("plots/{name}.svg"))).unwrap();
         assert!(plot.contains(">7<") && plot.contains("lease"), "{plot}");

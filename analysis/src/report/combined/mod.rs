@@ -13,6 +13,8 @@ pub(super) mod terminal;
 
 use std::collections::{HashMap, HashSet};
 
+use telegraft_formats::results::Problem;
+
 use crate::input::data::Data;
 use crate::lists::{grouped_by, listed};
 use crate::report::document::{Block, Document, Figure, Link, Section, Table, Text, qualified};
@@ -37,7 +39,8 @@ pub(super) fn summary(whole: &Context<'_>, reports: &[OwnReport]) -> Summary {
         });
         by_experiment(all, reports.len())
     };
-    let mut warnings = skipped_paths(whole.data);
+    let skipped = skipped_paths(whole.data).map(|problem| format!("Problem in {problem}."));
+    let mut warnings: Vec<Text> = skipped.map(Text::warning).collect();
     warnings.extend(sentences(|own| &own.warnings, as_warning));
     let notes = sentences(|own| &own.notes, |note| Text::plain(note));
     let mut summary = Summary {
@@ -72,17 +75,12 @@ fn as_warning(sentence: &str) -> Text {
 }
 
 /// Returns the problems that belong to no directory, and so to no experiment.
-fn skipped_paths(whole: &Data) -> Vec<Text> {
+fn skipped_paths(whole: &Data) -> impl Iterator<Item = &Problem> {
     let names: HashSet<&str> = whole.sources.iter().map(|source| &*source.name).collect();
-    let is_in_directory = |file: &str| {
-        let mut ends = file.match_indices('/').map(|(at, _)| at);
-        ends.any(|end| names.contains(&file[..end]))
-    };
-    let problems = whole.problems.iter();
-    let skipped = problems.filter(|problem| !is_in_directory(&problem.file));
-    skipped
-        .map(|problem| Text::warning(format!("Problem in {problem}.")))
-        .collect()
+    whole.problems.iter().filter(move |problem| {
+        let mut ends = problem.file.match_indices('/').map(|(at, _)| at);
+        !ends.any(|end| names.contains(&problem.file[..end]))
+    })
 }
 
 /// States each text once, after the names of the experiments that have it. There are `all` experiments.

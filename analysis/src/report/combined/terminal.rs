@@ -1,7 +1,9 @@
 //! Prints several experiments one by one.
 
-use crate::report::document::Document;
+use super::skipped_paths;
+use crate::input::data::Data;
 use crate::report::document::text::{one_line, wrap};
+use crate::report::document::{Document, MARK};
 use crate::report::output::summary::{heading, paragraphs, warnings};
 use crate::report::own::OwnReport;
 use crate::report::sections::summary::Summary;
@@ -25,11 +27,14 @@ pub(in crate::report) fn styled(summary: &Summary, reports: &[OwnReport], end: &
 
 /// Returns what `--details` prints.
 pub(in crate::report) fn details(
+    whole: &Data,
     summary: &Summary,
     document: &Document,
     reports: &[OwnReport],
 ) -> String {
     let mut parts = vec![one_line(&document.title), one_line(&summary.verdict)];
+    let skipped = skipped_paths(whole).map(|problem| one_line(&format!("- {MARK} {problem}")));
+    parts.push(skipped.collect::<Vec<_>>().join("\n"));
     for report in reports {
         parts.push(format!(
             "Experiment {}\n{}",

@@ -8,7 +8,8 @@ pub(super) fn arrange(document: &Document) -> Document {
     let shown = document.without_blanks();
     let figures = shown.figures();
     let mut page = shown.clone();
-    for section in &mut page.sections {
+    // An experiment shows its plots even if another has the same values.
+    for section in page.sections.iter_mut().filter(|one| !one.is_experiment) {
         replace_repeated_plots(section, &figures);
     }
     let tables: Vec<TableId> = shown.tables().into_iter().filter_map(Table::id).collect();
