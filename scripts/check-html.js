@@ -108,6 +108,8 @@
           wrong.add(`the fixed column of ${table} loses its header`);
         for (const cell of box.querySelectorAll("tbody tr:first-child td")) {
           const shown = cell.getBoundingClientRect();
+          // A cell that is wider than the rest of the box can only be read in parts.
+          if (shown.width > box.getBoundingClientRect().right - edge) continue;
           // Scroll positions are rounded, and a cell's padding is far wider than that.
           if (shown.left < edge - 2 && shown.right > edge + 2)
             wrong.add(`the fixed column of ${table} covers a part of a cell`);

@@ -14,7 +14,7 @@ const SVG: &str = r##"<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 720 3
 <style>.telegraft-plot .f-ink{fill:var(--plot-ink,#1a1a1a)}.telegraft-plot .l-axis{stroke:var(--plot-axis,#545454)}</style>
 <path class="l-axis" d="M60 10V260H710" fill="none" stroke="#545454"/>
 <polyline clip-path="url(#plot-NAME-clip)" points="120,40 380,90 640,180" fill="none" stroke="#0072b2" stroke-width="2"/>
-<g class="f-ink" font-family="sans-serif" font-size="15" text-anchor="middle"><text x="120" y="282">1</text><text x="380" y="282">3</text><text x="640" y="282">5 replicas</text><text x="30" y="45">600</text><text x="30" y="185">400</text></g>
+<g class="f-ink" font-family="sans-serif" font-size="18" text-anchor="middle"><text x="120" y="282">1</text><text x="380" y="282">3</text><text x="640" y="282">5 replicas</text><text x="30" y="45">600</text><text x="30" y="185">400</text></g>
 </svg>
 "##;
 
