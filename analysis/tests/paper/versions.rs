@@ -105,6 +105,14 @@ fn versions_are_compared_by_their_interleaved_trials() {
 }
 
 #[test]
+fn the_conclusions_compare_two_versions_once() {
+    let dir = tempfile::tempdir().unwrap();
+    let text = &paper(&[versions(dir.path())])["conclusions.tex"];
+    let comparisons = text.matches("new handles").count() + text.matches("Going from").count();
+    assert_eq!(comparisons, 1, "{text}");
+}
+
+#[test]
 fn the_paper_reports_a_version_that_loses_messages() {
     for (first_failing_trial, name, expected) in [
         (4, "abstract.tex", "However, new violated its guarantees."),

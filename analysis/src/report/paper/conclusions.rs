@@ -151,7 +151,11 @@ pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> St
             .iter()
             .filter_map(|rule| rule.apply(results, experiments)),
     );
-    all.extend(results.versions.as_ref().and_then(versions_conclusion));
+    if let Some(versions) = &results.versions
+        && !experiments.iter().any(|one| compares(one, versions))
+    {
+        all.extend(versions_conclusion(versions));
+    }
     let on_experiments = experiments
         .iter()
         .map(|one| experiment_item(one, experiments));
@@ -184,6 +188,14 @@ fn chat_conclusion(context: &Context<'_>) -> Option<Conclusion> {
         lesson,
         latency::notes(chat).into_iter().map(Some),
     )
+}
+
+/// Whether a finding of the experiment compares these versions.
+fn compares(experiment: &Experiment<'_>, versions: &Versions<'_, '_>) -> bool {
+    let mut sources = experiment.context().data.sources.iter();
+    let mut findings = experiment.quoted_in(Form::WithRatio).iter();
+    sources.any(|source| source.name == versions.directory())
+        && findings.any(|finding| finding.setting() == Some(Setting::System))
 }
 
 fn versions_conclusion(versions: &Versions<'_, '_>) -> Option<Conclusion> {
