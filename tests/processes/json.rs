@@ -176,6 +176,13 @@ fn the_reference_has_the_keys_of_the_documents_and_no_others() {
     let document: Value = serde_json::from_str(&text).expect("it is JSON");
     add_keys(&document, "", &mut found);
 
+    let named = ["well", "open"].map(|name| format!("{name}={}", sample(name).display()).into());
+    let arguments = report::Arguments::parse(&named).expect("the samples exist");
+    let draft = report::draft(&arguments, &[]).expect("two experiments");
+    let text = draft.json().expect("it has runs");
+    let document: Value = serde_json::from_str(&text).expect("it is JSON");
+    add_keys(&document, "", &mut found);
+
     let answer: Value = serde_json::from_str(&search()).expect("it is JSON");
     add_keys(&answer, "", &mut found);
 
