@@ -168,6 +168,25 @@ fn a_failed_run_marks_its_row_and_its_zeros_are_left_out() {
 }
 
 #[test]
+fn a_status_that_splits_runs_with_results_evenly_is_a_setting() {
+    let dir = tempfile::tempdir().unwrap();
+    for (name, up, down) in [
+        ("follower_status", "alive", "crashed"),
+        ("leader_status", "ok", "failed"),
+    ] {
+        let lines = format!(
+            "{name},throughput,p99_ms {up},5000,9 {up},5100,9 {up},5050,9 \
+             {down},3000,9 {down},3100,9 {down},3050,9"
+        );
+        let rows = table(&query(&write(dir.path(), &lines)), "", "", "throughput");
+        assert_eq!(column(&rows, "ops_per_s"), "5050 3050", "{name}");
+        assert_eq!(are_flagged(&rows), [false, false]);
+    }
+    let without_results = "status,tps ok,91 ok,93 failed,0 failed,0";
+    assert_eq!(rates(&query(&write(dir.path(), without_results))), "92");
+}
+
+#[test]
 fn a_throughput_of_zero_counts_but_has_no_latency() {
     let dir = tempfile::tempdir().unwrap();
     let path = write(dir.path(), "run,tps,p99_ms 1,90,36 2,0,0 3,90,36");

@@ -17,6 +17,17 @@ pub enum Flaw {
     HiddenTail,
 }
 
+/// Whether a run has a throughput above 0. In a table without throughput, the latencies decide.
+pub(super) fn has_result(columns: &[Column], row: usize) -> bool {
+    let has_rate = columns.iter().any(|column| column.meaning == Meaning::Rate);
+    let is_main = |column: &&Column| match column.meaning {
+        Meaning::Rate => true,
+        other => other.is_latency() && !has_rate,
+    };
+    let mut main = columns.iter().filter(is_main);
+    main.any(|column| column.numbers[row] > Some(0.0))
+}
+
 /// Returns the flaw of each run, and removes the values that are no measurements.
 pub(super) fn find(columns: &mut [Column]) -> Vec<Option<Flaw>> {
     let mut flaws = vec![None; columns[0].texts.len()];
@@ -27,15 +38,9 @@ pub(super) fn find(columns: &mut [Column]) -> Vec<Option<Flaw>> {
         flaws[row] = Some(Flaw::Failed);
     }
     let has_rate = columns.iter().any(|column| column.meaning == Meaning::Rate);
-    // Without a throughput, the latencies show whether a run has a result.
-    let is_main = |column: &&Column| match column.meaning {
-        Meaning::Rate => true,
-        other => other.is_latency() && !has_rate,
-    };
     let is_measured: Vec<bool> = columns.iter().map(is_measured).collect();
     for (row, flaw) in flaws.iter_mut().enumerate() {
-        let mut main = columns.iter().filter(is_main);
-        if main.any(|column| column.numbers[row] > Some(0.0)) {
+        if has_result(columns, row) {
             continue;
         }
         if *flaw == Some(Flaw::Failed) {

@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 use super::cells::{UNNAMED, is_number};
 use super::column::{Basis, Column, groups, groups_by};
 use super::error::Refusal;
+use super::flaws::has_result;
 use super::names::{Meaning, is_missing, is_percentage};
 use super::spelling;
 
@@ -307,14 +308,27 @@ fn may_be_setting(column: &Column) -> bool {
         && !is_percentage(&column.name)
         && has_setting_values(column, has_words)
         && !words.is_incidental(has_words)
-        && !column.names_failed_runs()
+}
+
+/// Whether a column that seems to name failed runs names a planned fault, as `follower_status` may:
+/// all those runs have a result, and the column splits each configuration evenly.
+fn names_planned_faults(column: &Column, columns: &[Column]) -> bool {
+    let is_key = |other: &&Column| {
+        let is_likely_label = other.has_text() && all_values_repeat(other) && may_be_setting(other);
+        other.meaning.is_setting() || is_likely_label && !other.names_failed_runs()
+    };
+    let configurations = groups(column.texts.len(), columns.iter().filter(is_key));
+    let failed = column.failed_runs();
+    failed.iter().all(|row| has_result(columns, *row)) && splits_evenly(column, &configurations)
 }
 
 /// Returns the columns that may be settings, the most likely first.
 fn candidates(columns: &[Column]) -> Vec<Candidate> {
     let mut found = Vec::new();
     for (position, column) in columns.iter().enumerate() {
-        if !may_be_setting(column) {
+        if !may_be_setting(column)
+            || column.names_failed_runs() && !names_planned_faults(column, columns)
+        {
             continue;
         }
         let is_text = column.has_text();

@@ -86,7 +86,7 @@ impl Column {
             .collect()
     }
 
-    /// Whether the column is named like an outcome, and says that a run failed. It is no setting.
+    /// Whether the column is named like an outcome, and says that a run failed.
     pub fn names_failed_runs(&self) -> bool {
         self.has_text() && self.words().has(OUTCOME_NAMES) && !self.failed_runs().is_empty()
     }
