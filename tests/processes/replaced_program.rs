@@ -74,7 +74,11 @@ async fn a_suite_measures_only_one_build_of_a_users_program() {
         .expect(&stopped.stderr);
     let resume = advice.lines().next().expect("a command");
     let refused = project.run(resume).await.exits_with(1);
-    refused.says(&["the program of mine has changed"]);
+    refused.says(&[
+        "cannot resume",
+        "the program of mine has changed",
+        "Restore the earlier build",
+    ]);
     assert_eq!(project.results().runs().len(), 1);
 
     fs::write(&script, original).expect("it is restored");

@@ -157,10 +157,16 @@ pub enum ResumeError {
     /// The machine or the build of Telegraft differs from that of the finished runs, in these ways.
     #[error(
         "its finished runs are from another machine or build, so new trials must not be averaged with them:{}\n\
-         Resume with the original machine and build, or repeat the original `bench` command with another --out.",
+         Resume on the original machine with the build that began the suite, or repeat the original `bench` command with another --out.",
         indented_list(.0)
     )]
     OtherEnvironment(Vec<String>),
+    /// The user's program of this system is no longer the build of the finished runs.
+    #[error(
+        "the program of {0} has changed since the finished runs, and two builds must not be mixed. \
+         Restore the earlier build and resume again, or repeat the original `bench` command with another --out"
+    )]
+    ProgramChanged(String),
     /// The load would come from more or fewer hosts than before.
     #[error("its load came from {0}: keep the number of generator hosts, or start a new suite")]
     OtherTestbed(String),

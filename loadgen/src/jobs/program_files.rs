@@ -3,6 +3,7 @@
 //! It watches the command's executable, and the code that the arguments name. Other files may be
 //! the program's own output.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Read as _};
@@ -21,6 +22,9 @@ const ARCHIVE_EXTENSIONS: [&str; 8] = ["jar", "war", "pyz", "pex", "phar", "pyc"
 const EXECUTABLE_STARTS: [&[u8]; 2] = [b"#!", b"\x7fELF"];
 /// Separates the paths in `--main=a.js`, in `a.jar:b.jar`, and in the argument of `sh -c`.
 const SEPARATORS: [char; 10] = ['=', ':', ' ', '\t', '\n', ';', '&', '|', '"', '\''];
+/// The most files that a command is assumed to write at each start. Each doubles the number of hashes
+/// that [`ProgramFiles::may_have_hash`] accepts.
+const MAX_REWRITTEN_FILES: usize = 8;
 
 /// The metadata that changes when a file is written or replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,6 +73,22 @@ impl ProgramFiles {
     pub(super) fn contains(&self, path: &Path) -> bool {
         self.0.contains_key(path)
     }
+
+    /// Whether a start with these files may give the [`Build::hash`] `expected`. That hash leaves out
+    /// the files that the command writes. Only a start shows which these are, so any of the newest
+    /// files may be left out.
+    pub(super) fn may_have_hash(self, expected: u32) -> bool {
+        let build = Build::after_start(self, &Build::default());
+        let mut files: Vec<&HashedFile> = build.files.values().collect();
+        files.sort_by_key(|file| Reverse(file.stamp.modified));
+        let mut hashes = vec![build.hash];
+        for file in files.into_iter().take(MAX_REWRITTEN_FILES) {
+            let without = hashes.iter().map(|sum| sum.wrapping_sub(file.short_hash()));
+            let without: Vec<u32> = without.collect();
+            hashes.extend(without);
+        }
+        hashes.contains(&expected)
+    }
 }
 
 /// Whether the argument at `position` names an executable, a script or an archive of code.
@@ -96,6 +116,13 @@ fn is_executable(path: &Path) -> bool {
 struct HashedFile {
     stamp: Stamp,
     hash: u64,
+}
+
+impl HashedFile {
+    /// Returns the file's term of the sum in [`Build::hash`].
+    fn short_hash(&self) -> u32 {
+        (self.hash >> 32) as u32
+    }
 }
 
 /// The files with which a program's latest cluster has started.
@@ -137,7 +164,7 @@ impl Build {
                 hashed.insert(path, HashedFile { stamp, hash });
             }
         }
-        let hashes = hashed.values().map(|file| (file.hash >> 32) as u32);
+        let hashes = hashed.values().map(HashedFile::short_hash);
         Build {
             hash: hashes.fold(0, u32::wrapping_add),
             files: hashed,
@@ -232,6 +259,24 @@ mod tests {
         }
         let builds_first = ["sh", "-c", "./build && java -jar app.jar"];
         assert!(!is_noticed(&builds_first, "app.jar", EDITED, ALWAYS));
+    }
+
+    #[test]
+    fn a_change_is_noticed_without_a_start_unless_the_command_writes_the_file() {
+        let directory = tempfile::tempdir().unwrap();
+        let program = SystemFile {
+            directory: directory.path().to_owned(),
+            command: ["./start", "app.jar"].map(str::to_owned).to_vec(),
+            ..SystemFile::default()
+        };
+        let write = |name: &str, text: &str| fs::write(directory.path().join(name), text).unwrap();
+        write("start", "old");
+        let files = ProgramFiles::find(&program);
+        write("app.jar", "compiled during the start");
+        let hash = Build::after_start(files, &Build::default()).hash;
+        assert!(ProgramFiles::find(&program).may_have_hash(hash));
+        write("start", "newer");
+        assert!(!ProgramFiles::find(&program).may_have_hash(hash));
     }
 
     #[test]

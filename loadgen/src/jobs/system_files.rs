@@ -1,7 +1,7 @@
 //! What the jobs do with system files: they check the program before any load, and keep a copy of
 //! the file.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
@@ -17,7 +17,7 @@ use super::run::RunError;
 use super::{JobContext, JobError, ResumeError};
 use crate::check::interface::{self, PeerLinks};
 use crate::hosts::programs::file_newer_than;
-use crate::threads::lock;
+use crate::threads::{blocking, lock};
 
 /// Checks the responses of a cluster of this size, if the system has a file. Returns a warning if
 /// they wait for a delayed ACK.
@@ -57,18 +57,39 @@ pub(super) fn copy(systems: &[System], results: &ResultDir) -> Result<(), Result
     Ok(())
 }
 
+/// Returns the `program_hash` of each system's `finished` runs, by the name of the system.
+pub(super) fn recorded_hashes(
+    results: &ResultDir,
+    finished: &BTreeSet<String>,
+) -> Result<BTreeMap<String, u32>, ResultsError> {
+    let mut hashes = BTreeMap::new();
+    results.for_each(|_, line: RunLine| {
+        if finished.contains(&line.run_id)
+            && let Some(hash) = line.measures.value(Measurement::ProgramHash)
+        {
+            hashes.insert(line.system.to_string(), hash as u32);
+        }
+    })?;
+    Ok(hashes)
+}
+
+/// Whether a user's program is no longer the build with this `hash`. It does not start the program.
+pub(super) async fn has_changed(system: System, hash: u32) -> bool {
+    let Some(file) = system.file() else {
+        return false;
+    };
+    let files = ProgramFiles::find(file);
+    !blocking(move || files.may_have_hash(hash)).await
+}
+
 /// Makes a resumed suite expect the builds that its finished runs have measured. Warns of a modified
 /// file that their hash does not cover.
 pub(super) fn expect_recorded_builds(
     context: &JobContext,
     systems: &[System],
+    finished: &BTreeSet<String>,
 ) -> Result<(), ResultsError> {
-    let mut hashes = BTreeMap::new();
-    context.results.for_each(|_, line: RunLine| {
-        if let Some(hash) = line.measures.value(Measurement::ProgramHash) {
-            hashes.insert(line.system.to_string(), hash as u32);
-        }
-    })?;
+    let hashes = recorded_hashes(&context.results, finished)?;
     for &system in systems {
         let Some(file) = system.file() else {
             continue;

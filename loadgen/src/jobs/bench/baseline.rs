@@ -82,7 +82,7 @@ pub(super) async fn find(job: &Job, runs: &[PlannedRun]) -> Result<Option<Instal
         installed.version += SAME_BUILD;
     }
     if let Some(directory) = &job.resume
-        && let Some(earlier) = conflicting_version(directory, &installed)
+        && let Some(earlier) = conflicting_version(directory, &installed, |_| true)
     {
         let why = format!(
             "the finished runs used the baseline {}, but {} is {}: use the same binary",
@@ -157,14 +157,19 @@ async fn read_version(binary: &Path) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&printed).into_owned())
 }
 
-/// Returns another version of an installed program that has runs in the result directory.
-pub(super) fn conflicting_version(directory: &Path, program: &Installed) -> Option<String> {
+/// Returns another version of an installed program that has runs in the result directory. Only the
+/// runs whose id satisfies `is_kept` count.
+pub(super) fn conflicting_version(
+    directory: &Path,
+    program: &Installed,
+    is_kept: impl Fn(&str) -> bool,
+) -> Option<String> {
     // Ignore read errors here, because the resume reports them.
     let rows = ResultDir::open(directory).ok()?.read_runs().ok()?.rows;
     let expected = program.version.trim_end_matches(SAME_BUILD);
     rows.into_iter()
         .map(|(_, row): (u64, RunRow)| row)
-        .filter(|row| row.system == program.system)
+        .filter(|row| row.system == program.system && is_kept(&row.run_id))
         .filter_map(|row| row.system_version)
         .find(|version| version.trim_end_matches(SAME_BUILD) != expected)
 }

@@ -21,7 +21,8 @@ use super::{Job, SuiteTotals, stress};
 use crate::jobs::generator::Delegation;
 use crate::jobs::run::{PlannedRun, RunResult};
 use crate::jobs::stress::StressRun;
-use crate::jobs::{JobContext, JobError, Progress, RunDurations};
+use crate::jobs::{JobContext, JobError, Progress, RunDurations, system_files};
+use crate::threads::lock;
 
 /// The file in which the generator's host records operations, below the result directory.
 const RECORDING: &str = "latency/recording.csv";
@@ -139,6 +140,30 @@ impl PreparedSuite {
     }
 }
 
+/// Checks that a stress run would test the build of the earlier runs.
+async fn check_build(run: &StressRun, context: &JobContext) -> Result<(), JobError> {
+    let earlier = lock(&context.builds)
+        .iter()
+        .find(|(system, _)| system.name() == run.system)
+        .map(|(system, build)| (*system, build.hash));
+    if let Some((system, hash)) = earlier
+        && system_files::has_changed(system, hash).await
+    {
+        return Err(JobError::ProgramChanged {
+            run_id: run.run_id.clone(),
+            changed: format!("the program of {system}"),
+        });
+    }
+    Ok(())
+}
+
+/// Interrupts the suite. The job does not fail, so that the earlier runs get their report and verdict.
+fn stop_for_changed_program(error: &JobError, totals: &mut SuiteTotals) {
+    totals.notes.push(format!("telegraft: {error}"));
+    totals.has_changed_program = true;
+    totals.interrupted = true;
+}
+
 impl RunList {
     /// The loop of `bench`: executes those of the suite's `runs` that are listed, and then the
     /// stress runs.
@@ -188,11 +213,8 @@ impl RunList {
                     totals.add_failure(failure, context, &progress)?;
                     totals.notes.push(error.to_string());
                 }
-                // This is no error of the job, so that the earlier runs get their report and verdict.
                 Err(error @ JobError::ProgramChanged { .. }) => {
-                    totals.notes.push(format!("telegraft: {error}"));
-                    totals.has_changed_program = true;
-                    totals.interrupted = true;
+                    stop_for_changed_program(&error, &mut totals);
                 }
                 Err(error) => return Err(error),
             }
@@ -202,6 +224,11 @@ impl RunList {
             }
         }
         for run in self.stress {
+            if !totals.interrupted
+                && let Err(error) = check_build(&run, context).await
+            {
+                stop_for_changed_program(&error, &mut totals);
+            }
             if !totals.interrupted {
                 progress.begin(&run.run_id, stress_lengths(&run));
                 // A stress run shows its own progress.

@@ -12,6 +12,7 @@ use telegraft_formats::results::{
 use telegraft_formats::suite::{self, HostList, Overrides};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::{AS_NEEDED, Arrival, printable};
+use telegraft_generator::driver::Installed;
 use telegraft_generator::engine::Stop;
 
 use super::leftovers::Leftovers;
@@ -49,27 +50,23 @@ pub(super) async fn interrupted_suite(
     let stored = StoredRuns::read(directory, &plan, job).map_err(resume_error)?;
     plan.finished.clone_from(&stored.finished);
     check_comparability(&plan, job, &stored.results).await?;
-    let results = stored.make_room(&plan, job).map_err(resume_error)?;
-    let machines = Arc::new(Machines::new(None));
-    let mut context = JobContext::new(machines, results, nonce, stop.clone(), job.quiet);
+    // This includes the runs that `programs::prepare` skips.
+    let missing = plan.ids_left();
+    let mut machines = Arc::new(Machines::new(None));
     let mut installed = Vec::new();
     // Only the runs that are left need their hosts and programs.
-    if !plan.ids_left().is_empty() {
+    if !missing.is_empty() {
+        (machines, installed) = programs::prepare(job, &mut plan, stop).await?;
+        check_versions(directory, &installed, &plan).map_err(resume_error)?;
+    }
+    let results = stored
+        .make_room(&plan, &missing, job)
+        .map_err(resume_error)?;
+    let context = JobContext::new(machines, results, nonce, stop.clone(), job.quiet);
+    if !missing.is_empty() {
         if !plan.finished.is_empty() {
-            system_files::expect_recorded_builds(&context, &user_systems)?;
+            system_files::expect_recorded_builds(&context, &user_systems, &plan.finished)?;
             restore_connection_counts(&context.results, &mut plan.runs)?;
-        }
-        (context.machines, installed) = programs::prepare(job, &mut plan, stop).await?;
-        for program in &installed {
-            if let Some(earlier) = baseline::conflicting_version(directory, program) {
-                let change = format!(
-                    "{}: {} → {}",
-                    program.system,
-                    printable(&earlier),
-                    program.version
-                );
-                return Err(resume_error(ResumeError::OtherEnvironment(vec![change])));
-            }
         }
         if let Some(baseline) = baseline {
             installed.push(baseline);
@@ -151,7 +148,11 @@ async fn check_comparability(plan: &Plan, job: &Job, results: &ResultDir) -> Res
         .map(|run| (&run.settings.workload, run.replay.as_ref()));
     let mut checked = Replayed::from_runs(left).check_spreading(directory);
     if checked.is_ok() && !plan.finished.is_empty() && !plan.ids_left().is_empty() {
-        checked = check_environment(job, results).map_err(|reason| JobError::Resume {
+        let comparable = match check_environment(job, results) {
+            Ok(()) => check_user_builds(plan, results).await,
+            refused => refused,
+        };
+        checked = comparable.map_err(|reason| JobError::Resume {
             directory: directory.to_owned(),
             reason,
         });
@@ -166,6 +167,39 @@ async fn check_comparability(plan: &Plan, job: &Job, results: &ResultDir) -> Res
         return Ok(());
     }
     checked
+}
+
+/// Refuses another build of a user's program that has runs left.
+async fn check_user_builds(plan: &Plan, results: &ResultDir) -> Result<(), ResumeError> {
+    let hashes = system_files::recorded_hashes(results, &plan.finished)?;
+    for &system in &plan.suite.systems {
+        let has_runs_left = plan.runs_left().any(|run| run.settings.system == system)
+            || plan.stress_left().any(|run| run.system == system.name());
+        if has_runs_left
+            && let Some(&hash) = hashes.get(system.name())
+            && system_files::has_changed(system, hash).await
+        {
+            return Err(ResumeError::ProgramChanged(system.name().to_owned()));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses another version of etcd or NATS than the finished runs had.
+fn check_versions(
+    directory: &Path,
+    installed: &[Installed],
+    plan: &Plan,
+) -> Result<(), ResumeError> {
+    let is_finished = |run_id: &str| plan.finished.contains(run_id);
+    for program in installed {
+        if let Some(earlier) = baseline::conflicting_version(directory, program, is_finished) {
+            let earlier = printable(&earlier);
+            let change = format!("{}: {earlier} → {}", program.system, program.version);
+            return Err(ResumeError::OtherEnvironment(vec![change]));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses another build, and another machine unless a host generates the load. Hosts may be
@@ -235,16 +269,20 @@ impl StoredRuns {
         })
     }
 
-    /// Removes what is in the way of the plan's remaining runs, and returns the directory. Nothing
+    /// Removes what is in the way of the `missing` runs, and returns the directory. Nothing
     /// is changed until everything is checked.
-    fn make_room(self, plan: &Plan, job: &Job) -> Result<ResultDir, ResumeError> {
+    fn make_room(
+        self,
+        plan: &Plan,
+        missing: &BTreeSet<String>,
+        job: &Job,
+    ) -> Result<ResultDir, ResumeError> {
         let StoredRuns {
             results,
             recorded,
             finished,
             unaudited,
         } = self;
-        let missing = plan.ids_left();
         if missing.is_empty() {
             return Ok(results);
         }
@@ -256,13 +294,13 @@ impl StoredRuns {
         let mut killed = missing.clone();
         if plan.options.preheat.is_some() && !finished.is_empty() {
             let shared =
-                reuse::runs_on_killed_clusters(&plan.runs, &missing, &failed_audits(&results)?);
+                reuse::runs_on_killed_clusters(&plan.runs, missing, &failed_audits(&results)?);
             killed.extend(shared.iter().map(|run| run.id.clone()));
         }
         let leftovers = Leftovers::find(&results, &(&killed - &repeated))?;
         // Record the attempts before their rows are removed, so that a crash cannot hide them.
         results.append_if_any(&unaudited)?;
-        let mut backup = recorded.make_room(&missing)?;
+        let mut backup = recorded.make_room(missing)?;
         if backup.is_none() && repeated.iter().any(|run| leftovers.has_data(run)) {
             backup = Some(recorded.create_backup_directory()?);
         }
