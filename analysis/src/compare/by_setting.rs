@@ -60,7 +60,12 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
     for index in ranked(configurations, setting, data) {
         let is_partner =
             |base: &&usize| are_partners(&configurations[**base], &configurations[index], setting);
-        let partners: Vec<usize> = bases.iter().filter(is_partner).copied().collect();
+        let mut partners: Vec<usize> = bases.iter().filter(is_partner).copied().collect();
+        // Another directory may have had another cluster, so it supplies only a missing baseline.
+        let is_same_pool = |base: &usize| configurations[*base].pool == configurations[index].pool;
+        if setting != Setting::System && partners.iter().any(is_same_pool) {
+            partners.retain(is_same_pool);
+        }
         if partners.is_empty() {
             bases.push(index);
         }
@@ -188,11 +193,15 @@ fn pair(
     let [base_label, other_label] =
         [from, to].map(|row| distinguishing_settings(row, all_rows, Some(setting)));
     let other_is_more_detailed = setting == Setting::System && other_label.len() > base_label.len();
-    let distinguishing_settings = if other_is_more_detailed {
+    let mut distinguishing_settings = if other_is_more_detailed {
         other_label
     } else {
         base_label
     };
+    let directory_names = distinct(base.directory.iter().chain(&other.directory).cloned());
+    if !directory_names.is_empty() {
+        distinguishing_settings.push(format!("in {}", directory_names.join(" and ")));
+    }
     Some(Pair {
         names: Some(side_wording(from, to, setting, &distinguishing_settings)),
         system: [vec![system], distinguishing_settings].concat().join(", "),

@@ -44,6 +44,11 @@ pub(super) struct Configuration {
     /// The index of the first directory that was measured with the same machine and build
     /// ([`Run::machine_and_build`]); 0 if the comparison ignores machines and builds.
     pub(super) machine_and_build: usize,
+    /// See [`Run::pool`]; 0 if the comparison ignores machines and builds.
+    pub(super) pool: usize,
+    /// The name of the directory, if the same machine and build measured the configuration in another
+    /// pool too.
+    pub(super) directory: Option<String>,
     /// The text of the system file, if the system has one.
     system_file: Option<String>,
     definition: Definition,
@@ -203,6 +208,8 @@ impl Configuration {
             system: system.to_owned(),
             trials,
             machine_and_build: 0,
+            pool: 0,
+            directory: None,
             system_file: None,
             definition: Definition::default(),
             distortions: Vec::new(),
@@ -503,26 +510,26 @@ pub(super) enum SuiteParts {
 /// Returns the configurations of one side of a comparison. Trials of equal configurations belong
 /// together wherever they were measured.
 pub(super) fn configurations(data: &Data) -> Vec<Configuration> {
-    group_into_configurations(data, |_| 0, SuiteParts::Pooled)
+    group_into_configurations(data, |_| 0, |_| 0, SuiteParts::Pooled)
 }
 
 /// Like [`configurations`], but keeps trials apart that were measured with different
-/// machines or builds.
+/// machines or builds, or are in different [pools](Run::pool).
 pub(super) fn configurations_by_machine_and_build(
     data: &Data,
     parts: SuiteParts,
 ) -> Vec<Configuration> {
-    group_into_configurations(data, |run| run.machine_and_build, parts)
+    group_into_configurations(data, |run| run.machine_and_build, Run::pool, parts)
 }
 
-/// Groups runs with the same hash, workload, system, replicas, machine and build into
-/// configurations.
+/// Groups runs with the same hash, workload, system, replicas and pool into configurations.
 ///
 /// The configurations are sorted by workload in order of appearance, then by system and replicas,
 /// with `null` last.
 fn group_into_configurations(
     data: &Data,
     machine_and_build: impl Fn(&Run) -> usize,
+    pool: impl Fn(&Run) -> usize,
     parts: SuiteParts,
 ) -> Vec<Configuration> {
     let report_groups = groups(data);
@@ -533,8 +540,7 @@ fn group_into_configurations(
             SuiteParts::Separate => Some(row.configuration_name()),
             SuiteParts::Pooled => None,
         };
-        let origin = machine_and_build(run);
-        (&row.config_hash, &row.workload, system, part, origin)
+        (&row.config_hash, &row.workload, system, part, pool(run))
     });
     let configuration = |runs: Vec<&Run>| Configuration {
         row: Some(runs[0].config().clone()),
@@ -542,6 +548,8 @@ fn group_into_configurations(
         system: String::new(),
         trials: runs.iter().map(|run| trial::from_run(run, data)).collect(),
         machine_and_build: machine_and_build(runs[0]),
+        pool: pool(runs[0]),
+        directory: None,
         system_file: system_file(data, runs[0]),
         definition: Definition::new(data, runs[0]),
         distortions: distortions::of_included_runs(&runs, &report_groups),
@@ -553,6 +561,10 @@ fn group_into_configurations(
         .filter_map(|configuration| configuration.row.clone())
         .collect();
     let all_rows = with_settings(&rows);
+    let pools: Vec<usize> = configurations
+        .iter()
+        .map(|configuration| configuration.pool)
+        .collect();
     let origins: Vec<usize> = configurations
         .iter()
         .map(|configuration| configuration.machine_and_build)
@@ -565,15 +577,17 @@ fn group_into_configurations(
             ]
             .concat()
             .join(", ");
-            let is_also_measured_elsewhere = (0..rows.len()).any(|index| {
-                rows[index].config_hash == row.config_hash
-                    && origins[index] != configuration.machine_and_build
-            });
-            if is_also_measured_elsewhere {
-                configuration.system += &format!(
-                    ", in {}",
-                    data.sources[configuration.machine_and_build].name
-                );
+            let is_elsewhere = |index: &usize| {
+                rows[*index].config_hash == row.config_hash && pools[*index] != configuration.pool
+            };
+            let elsewhere: Vec<usize> = (0..rows.len()).filter(is_elsewhere).collect();
+            if !elsewhere.is_empty() {
+                let directory = &data.sources[configuration.pool].name;
+                configuration.system += &format!(", in {directory}");
+                let origin = configuration.machine_and_build;
+                if elsewhere.iter().any(|index| origins[*index] == origin) {
+                    configuration.directory = Some(directory.clone());
+                }
             }
         }
     }

@@ -101,7 +101,7 @@ fn have_same_origin(one: &Group<'_>, other: &Group<'_>) -> bool {
 fn settings_differ_only_in(one: &Group<'_>, other: &Group<'_>, mut free: Vec<Aspect>) -> bool {
     let a = one.runs[0];
     let b = other.runs[0];
-    // A second system would add columns in the middle of released tables.
+    // Only the runs of one system are compared across trial lengths.
     if a.config().system == b.config().system && a.is_compared_across_lengths(b) {
         free.push(Aspect::Of(Setting::Variant));
     }
@@ -123,7 +123,8 @@ pub(crate) fn repeats(later: &Group<'_>, earlier: &Group<'_>) -> bool {
 }
 
 /// Returns those of `all` groups that would add a value to a curve, if they did not come from another
-/// machine, build or directory of a user's program. Plots show them, but they get no ratio.
+/// machine or build, or from another directory of a user's program or an external cluster. Plots show
+/// them, but they get no ratio.
 pub(crate) fn added_points<'c, 'a>(
     curve: &[&Group<'_>],
     along: Setting,

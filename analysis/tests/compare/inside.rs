@@ -2,6 +2,7 @@
 
 use telegraft_analysis::compare::{self, Setting};
 use telegraft_analysis::stats::NOISE;
+use telegraft_formats::results::LogStorage;
 
 use crate::fixture::{BEFORE, Fixture, Origin, SENDS};
 use crate::{check_golden, directory, row, terminal_text, verdict};
@@ -92,6 +93,41 @@ fn values_in_different_directories_may_drift() {
     assert!(text.contains("⚠ some values of the setting"), "{text}");
     let row = row(&comparison, "write-heavy", "ok_per_s");
     assert_eq!(row["system"], "telegraft ×3, lanes → fifo");
+}
+
+/// The files do not say how an external cluster was started, so each directory may have another.
+#[test]
+fn external_clusters_of_two_directories_are_not_trials_of_one() {
+    let dir = tempfile::tempdir().unwrap();
+    let external = |name, nonce, first_trial_s, mailbox| {
+        let origin = Origin {
+            nonce,
+            first_trial_s,
+            ..BEFORE
+        };
+        let fixture = Fixture {
+            mailbox,
+            edit_row: |row| row.durability = LogStorage::Unknown.into(),
+            ..SENDS
+        };
+        directory(&dir, name, &origin, &[fixture])
+    };
+    let first = external("first", "5f3a", 0, "lanes");
+    let second = external("second", "77c1", 3_600, "lanes");
+    let fifo = external("fifo", "88d2", 7_200, "fifo");
+    let labels = |paths: &[std::path::PathBuf]| {
+        let json = compare::by(paths, Setting::Mailbox, NOISE).unwrap().json();
+        let json: serde_json::Value = serde_json::from_str(&json).unwrap();
+        let rows = json["rows"].as_array().unwrap().iter();
+        rows.filter(|row| row["metric"] == "ok_per_s")
+            .map(|row| row["system"].as_str().unwrap().to_owned())
+            .collect::<Vec<_>>()
+    };
+    let one_each = labels(&[first.clone(), fifo.clone()].concat());
+    assert_eq!(one_each, ["telegraft ×3, lanes → fifo"]);
+    let repeated = labels(&[first, second, fifo].concat());
+    assert_eq!(repeated.len(), 2, "{repeated:?}");
+    assert_ne!(repeated[0], repeated[1]);
 }
 
 /// A value without a valid trial has no directory.

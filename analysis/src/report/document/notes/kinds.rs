@@ -220,7 +220,8 @@ fn other_machine(rows: &[&RowFacts]) -> Option<Wordings> {
     ))
 }
 
-/// Only a user's program may have other code in each directory, so only its plots name the rows.
+/// Only a user's program or an external cluster may differ in each directory, so only their plots
+/// name the rows.
 fn other_directory(rows: &[&RowFacts]) -> Option<Wordings> {
     let with_trials = having(rows, |row| row.pool.is_some());
     let directories = distinct(with_trials.iter().map(|row| row.id.0));
