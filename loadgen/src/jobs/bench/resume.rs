@@ -62,7 +62,7 @@ pub(super) async fn interrupted_suite(
     let results = stored
         .make_room(&plan, &missing, job)
         .map_err(resume_error)?;
-    let context = JobContext::new(machines, results, nonce, stop.clone(), job.quiet);
+    let mut context = JobContext::new(machines, results, nonce, stop.clone(), job.quiet);
     if !missing.is_empty() {
         if !plan.finished.is_empty() {
             system_files::expect_recorded_builds(&context, &user_systems, &plan.finished)?;
