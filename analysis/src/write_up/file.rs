@@ -283,7 +283,7 @@ fn report_command(paths: &[PathBuf], out: &Path) -> String {
         .map(|path| path.display().to_string())
         .collect();
     let mut command = format!("telegraft report {}", given.join(" "));
-    if paths.first().is_none_or(|first| first != out) {
+    if report::default_out(paths) != out {
         command += &format!(" --out {}", out.display());
     }
     command
@@ -366,6 +366,18 @@ mod tests {
         assert_eq!(url(&plots), "../results/a%20b/plots");
         let sibling = relative(&file, &work.path().join("docs/plots")).expect("both are there");
         assert_eq!(url(&sibling), "plots");
+    }
+
+    #[test]
+    fn the_advice_omits_only_the_default_directory() {
+        let work = tempfile::tempdir().expect("the temporary directory is writable");
+        let paths = ["a", "b"].map(|name| work.path().join(name));
+        for path in &paths {
+            fs::create_dir(path).expect("it can be made");
+        }
+        let has_out = |out: &Path| report_command(&paths, out).contains(" --out ");
+        assert!(has_out(&paths[0]));
+        assert!(!has_out(&work.path().join("a+b-report")));
     }
 
     #[test]
