@@ -151,6 +151,21 @@ fn each_experiment_has_a_section_with_its_own_table_and_plot() {
 }
 
 #[test]
+fn another_system_joins_the_same_experiment_in_any_order() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path();
+    sizes(root, "sizes");
+    delays(root, "delays");
+    program_results(root, "peer", "etcd", &[(3, 465)]);
+    let [first, second] = ["a=sizes b=delays peer", "b=delays a=sizes peer"].map(|line| {
+        report(root, line).write(&root.join("out")).unwrap();
+        macros(&root.join("out/tables/values.tex"), "ExperimentAEtcd")
+    });
+    assert!(!first.is_empty());
+    assert_eq!(first, second);
+}
+
+#[test]
 fn the_verdict_covers_all_experiments() {
     let dir = tempfile::tempdir().unwrap();
     sizes(dir.path(), "good");

@@ -196,10 +196,14 @@ fn entries(selector: &Selector<'_>, questions: &Part, experiments: &[Part]) -> V
     }
     let mut compared: Vec<Vec<usize>> = vec![Vec::new(); parts.len()];
     let divided = directories_of(parts.iter().copied());
+    // Another system joins one part, or its macros and keys would be ambiguous. The order of the
+    // directories must not decide which.
+    let mut candidates: Vec<usize> = (0..parts.len()).collect();
+    candidates.sort_by_key(|at| (questions_at != Some(*at), &names[*at].id));
     for other in (0..whole.sources.len()).filter(|at| !divided.contains(at)) {
         let fits = |at: &usize| parts[*at].shares_workload_with(whole, other);
-        let partner = questions_at.into_iter().chain(0..parts.len()).find(fits);
-        compared[partner.or(questions_at).unwrap_or(0)].push(other);
+        let partner = candidates.iter().copied().find(fits);
+        compared[partner.unwrap_or(candidates[0])].push(other);
     }
     let entry = |(at, (name, others)): (usize, (Name, Vec<usize>))| {
         let part = parts[at];
