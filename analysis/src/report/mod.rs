@@ -53,6 +53,7 @@ use outline::{Entry, EntryKind, Outline};
 use output::values::Values;
 use output::{earlier, files, json, markdown, values};
 use own::OwnReport;
+use sections::finding;
 use wording::context::Context;
 
 /// A report.
@@ -118,7 +119,15 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
         .collect();
     let values = zip(&outline.entries, &contexts).map(|(entry, context)| {
         let has_prefix = contexts.len() > 1 && entry.kind != EntryKind::Questions;
-        Values::new(context, has_prefix.then(|| entry.name.macro_prefix()), &[])
+        let findings = match entry.kind {
+            EntryKind::Questions => Vec::new(),
+            EntryKind::Experiment | EntryKind::Comparison => finding::findings(context),
+        };
+        Values::new(
+            context,
+            has_prefix.then(|| entry.name.macro_prefix()),
+            &findings,
+        )
     });
     let values: Vec<Values<'_>> = values.collect();
     let (combined, values) = if own_reports.len() == 1 {

@@ -468,6 +468,12 @@ fn saturation_names_the_rates_without_a_valid_run() {
     assert_has(&draft.styled_summary(""), &["⚠ No valid run at 2,000"]);
     let row = &json(&draft)["tables"]["saturation"]["rows"][0];
     assert_eq!(row["sustained_per_s"].as_f64(), Some(500.0), "{row}");
+    draft.write(dir.path()).unwrap();
+    let macros = std::fs::read_to_string(dir.path().join("tables/values.tex")).unwrap();
+    assert_has(
+        &macros,
+        &["SustainedRate}{\\num{500}\\TelegraftMark} % a lower bound"],
+    );
 }
 
 #[test]

@@ -397,9 +397,12 @@ fn highest_rate(capacity: &Capacity<'_>) -> Vec<Value> {
 }
 
 fn saturation_point(curve: &[&Group<'_>]) -> Vec<Value> {
-    let [sustained, overloaded, peak] = saturation::cells(curve, &Saturation::find(curve));
+    let found = Saturation::find(curve);
+    let [sustained, overloaded, peak] = saturation::cells(curve, &found);
+    let lower_bound = (!found.unmeasured_per_s.is_empty())
+        .then(|| "a lower bound, because the next rate has no valid run".to_owned());
     vec![
-        Value::new("SustainedRate", &sustained, &[]).quoted(),
+        Value::new("SustainedRate", &sustained, lower_bound.as_slice()).quoted(),
         Value::new("OverloadedRate", &overloaded, &[]).quoted(),
         Value::new("PeakRate", &peak, &[]),
     ]
