@@ -90,7 +90,7 @@ fn means_have_the_range_of_their_trials_and_the_paper_cites_outages() {
     for expected in [
         "the write outage is 820 ms (95 % CI",
         "with 3 replicas and 900 ms (95 % CI",
-        "Single trials had 700 to 960 ms.",
+        "Each outage is a mean over trials; single trials had 700 to 960 ms.",
     ] {
         assert!(page.contains(expected), "{page}");
     }
@@ -147,5 +147,33 @@ fn the_paper_plots_the_trial_with_the_median_outage() {
         for expected in [&format!("variant-0-{run}."), caption] {
             assert!(figure.contains(expected), "{expected} in {figure}");
         }
+    }
+}
+
+#[test]
+fn the_abstract_names_a_loss_of_quorum_beside_the_main_fault() {
+    let sizes: [Configuration; 2] = [
+        (System::Telegraft, 3, &[700, 800, 960]),
+        (System::Telegraft, 2, &[3_000, 3_100, 3_200]),
+    ];
+    let dir = results("failover", "kill", &sizes);
+    let text = paper(dir.path())("abstract").replace('~', " ");
+    let loss = "With 2 replicas, the faults caused a loss of quorum";
+    assert_eq!(text.matches(loss).count(), 1, "{text}");
+    assert!(text.contains("the write outage is 820 ms"), "{text}");
+}
+
+#[test]
+fn trials_without_an_outage_are_counted_or_give_their_longest_stall() {
+    for (gaps_ms, expected) in [
+        (&[12, 14, 900], "In 2 of 3 trials, writes continued as"),
+        (&[12, 14, 16], "longest stall was 12.0 to 16.0 ms per trial"),
+    ] {
+        let dir = results("failover", "kill", &[(System::Telegraft, 3, gaps_ms)]);
+        let events = dir.path().join("events.csv");
+        let text = fs::read_to_string(&events).unwrap();
+        fs::write(events, text.replace("leader", "follower")).unwrap();
+        let page = page(&dir);
+        assert!(page.contains(expected), "{page}");
     }
 }

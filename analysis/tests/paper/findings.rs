@@ -362,7 +362,7 @@ fn the_reason_of_a_value_that_is_not_quoted_stays_out_of_the_finding() {
             .collect();
         steady_sweep(dir.path(), 3, &variants);
         let text = plain(&paper(&[dir.path().to_owned()])["abstract.tex"]);
-        let found = numbers_after(&text, "the write outage is");
+        let found = numbers_after(&text, "the write outage ranges from");
         assert_close(&found, &[60.0, 3.0, 180.0, 9.0], 0.005);
         assert_eq!(text.contains("CPU steal"), is_quoted, "{text}");
     }

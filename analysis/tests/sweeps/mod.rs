@@ -150,8 +150,7 @@ fn a_disturbed_trial_is_valid_and_gets_one_note() {
     assert!(summary.warnings.is_empty(), "{summary:?}");
     assert!(summary.notes.iter().any(|note| note.starts_with(expected)));
     // Each cluster's CI is wide, but all paired trials have about the same ratio.
-    let expected =
-        "Compared with 1 replica, throughput is 20 % lower with 3 (write-heavy, 64 clients).";
+    let expected = "Compared with 1 replica, throughput is 20 % lower with 3 replicas (write-heavy, 64 clients).";
     assert_eq!(summary.answers[0].text, expected);
     assert!(summary.notes.contains(
         &"Trials: 10 trials of 0.4 s; ranges are 95 % confidence intervals (CI).".to_owned()
@@ -229,7 +228,7 @@ fn a_ratio_of_rows_with_different_trials_states_its_operands() {
         slow_at_first(3, "invalid:generator-saturated"),
     ];
     let (_dir, draft) = reported(4, &variants);
-    let expected = "20 % lower with 3, at 2,200 vs 2,750 in 3 paired trials";
+    let expected = "20 % lower with 3 replicas, at 2,200 vs 2,750 in 3 paired trials";
     let answer = &draft.summary().answers[0].text;
     assert!(answer.contains(expected), "{answer}");
 }

@@ -116,6 +116,7 @@ fn the_report_compares_throughput_and_failover_of_all_systems() {
     ] {
         assert_has(answer(&draft, Question::Failover), expected);
     }
+    assert!(!markdown.contains("single trials had"), "{markdown}");
     assert_has(markdown, "| 4,000–9,000 | 1,000 | 3 |");
     let ratios = table(&paths, "systems", &["system", "ops_per_s_ratio"]);
     assert_has(&ratios.join("\n"), "etcd ×3 | 0.33");

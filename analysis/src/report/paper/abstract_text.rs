@@ -215,8 +215,16 @@ fn faults_and_overload(context: &Context<'_>) -> Vec<Statement> {
     let verdicts = actor_design
         .as_ref()
         .map(|conclusion| conclusion.lesson.clone());
+    let outage = failover::main_finding(context);
+    let lost_quorum = failover::lost_quorum_beside(context, outage.as_ref());
     present([
-        failover::main_finding(context).map(|finding| Statement::from_finding(&finding)),
+        outage.as_ref().map(Statement::from_finding),
+        lost_quorum.map(|sentence| Statement {
+            topic: "the other faults".to_owned(),
+            sentences: vec![sentence],
+            causes: Vec::new(),
+            has_caveats: false,
+        }),
         concluding("the consensus actor", verdicts, actor_design),
     ])
 }

@@ -88,9 +88,13 @@ pub(super) enum Content {
         faults: Option<String>,
         /// None of the lists is empty.
         by_metric: Vec<Vec<Reading>>,
+        /// Whether each list has only the lowest and then the highest value.
+        has_only_extremes: bool,
     },
     /// One metric of larger clusters, relative to the smallest.
     Sizes {
+        /// Begins the sentence, to tell it from a similar one. May be empty.
+        condition: String,
         smallest: String,
         /// Each has its number of replicas. There is at least one.
         larger: Vec<(usize, Difference)>,
@@ -335,7 +339,9 @@ impl Finding {
     pub(crate) fn topic(&self) -> String {
         match &self.content {
             Content::Step(step) => format!("the {}", title(step.setting)),
-            Content::Readings { faults, by_metric } => faults
+            Content::Readings {
+                faults, by_metric, ..
+            } => faults
                 .clone()
                 .unwrap_or_else(|| format!("the {}", by_metric[0][0].metric.header())),
             Content::Sizes { .. } => format!("the {}", title(Setting::Replicas)),

@@ -18,8 +18,6 @@ use crate::report::wording::phrases;
 
 const SEVERAL_FAULTS: &str = "A trial with several faults counts with its longest time.";
 
-const EXTREMES: &str = "These are the lowest and the highest values; the tables have all.";
-
 /// Tells a configuration from the others of a finding.
 type Label<'l> = &'l dyn Fn(&Group<'_>) -> String;
 
@@ -60,7 +58,9 @@ pub(crate) fn after_faults(
         .doubts
         .retain(|doubt| doubt.distortion != Distortion::LostQuorum);
     let Selection {
-        by_metric, quoted, ..
+        by_metric,
+        quoted,
+        has_only_extremes,
     } = selection;
     let faults = common_faults(groups);
     let mut with_outage = quoted.clone();
@@ -79,7 +79,11 @@ pub(crate) fn after_faults(
         } else {
             "failover"
         },
-        content: Content::Readings { faults, by_metric },
+        content: Content::Readings {
+            faults,
+            by_metric,
+            has_only_extremes,
+        },
         qualifiers: qualifiers(context, &quoted, &[Setting::Fault], metrics),
         caveats,
         marks,
@@ -98,6 +102,7 @@ pub(crate) fn of_metrics(context: &Context<'_>, metrics: &[Metric]) -> Option<Fi
         content: Content::Readings {
             faults: None,
             by_metric: selection.by_metric,
+            has_only_extremes: selection.has_only_extremes,
         },
     })
 }
@@ -119,7 +124,7 @@ impl<'c, 'a> Selection<'c, 'a> {
             for &group in groups.iter().filter(|group| group.has(metric)) {
                 all.push((group, Reading::new(group, metric, String::new())));
             }
-            if has_only_extremes && all.len() > 2 {
+            if has_only_extremes && all.len() > 1 {
                 all.sort_by(|(_, a), (_, b)| rank(a).total_cmp(&rank(b)));
                 all.drain(1..all.len() - 1);
             }
@@ -149,9 +154,6 @@ impl<'c, 'a> Selection<'c, 'a> {
 
     fn caveats(&self) -> Vec<String> {
         let mut caveats = Vec::new();
-        if self.has_only_extremes {
-            caveats.push(EXTREMES.to_owned());
-        }
         let trials = self.quoted.iter().map(|group| group.included_runs.len());
         if let Some(trials) = trials.min().and_then(phrases::few_trials) {
             caveats.push(format!("A value from {trials} has no CI."));

@@ -10,7 +10,7 @@ use crate::report::document::Cell;
 use crate::report::wording::cells;
 pub(crate) use crate::report::wording::effects::change::Form;
 use crate::report::wording::effects::change::MetricChange;
-use crate::report::wording::phrases::{PER_SECOND, ended_comparison, lower_or_higher};
+use crate::report::wording::phrases::{PER_SECOND, ended_comparison, lower_or_higher, size};
 
 /// Joins the sentences of several findings in full. Their caveats follow, each once.
 pub(crate) fn paragraph(findings: &[Finding]) -> String {
@@ -91,9 +91,13 @@ impl Finding {
         let set_up = (!qualifiers.is_empty()).then(|| format!("The conditions are {qualifiers}."));
         match &self.content {
             Content::Step(step) => vec![step.sentence(form, qualifiers, stated)],
-            Content::Readings { faults, by_metric } => {
+            Content::Readings {
+                faults,
+                by_metric,
+                has_only_extremes,
+            } => {
                 let remark = parenthesized(&[qualifiers]);
-                let clauses = metric_clauses(by_metric, form);
+                let clauses = metric_clauses(by_metric, *has_only_extremes, form);
                 match faults {
                     Some(faults) => vec![format!("After {faults}{remark}, {clauses}.")],
                     None if by_metric[0].len() == 1 => {
@@ -103,13 +107,22 @@ impl Finding {
                     None => present([Some(capitalized(&clauses) + "."), set_up]),
                 }
             }
-            Content::Sizes { smallest, larger } => {
+            Content::Sizes {
+                condition,
+                smallest,
+                larger,
+            } => {
                 let first = if form == Form::Short {
                     larger.len() - 1
                 } else {
                     0
                 };
-                vec![sizes_sentence(smallest, &larger[first..], qualifiers)]
+                vec![sizes_sentence(
+                    condition,
+                    smallest,
+                    &larger[first..],
+                    qualifiers,
+                )]
             }
             Content::Answer { full, .. } if form == Form::Full => vec![full.clone()],
             Content::Answer { short, .. } => present([Some(short.clone()), set_up]),
@@ -122,7 +135,9 @@ impl Content {
     fn names(&self) -> Option<Vec<&String>> {
         match self {
             Content::Step(step) => Some(step.sides.iter().chain([&step.conditions]).collect()),
-            Content::Readings { faults, by_metric } => {
+            Content::Readings {
+                faults, by_metric, ..
+            } => {
                 let labels = by_metric[0].iter().map(|reading| &reading.label);
                 Some(faults.iter().chain(labels).collect())
             }
@@ -160,19 +175,25 @@ impl Step {
     }
 }
 
-/// For example `Compared with 1 replica, throughput is 34 % lower with 3 (write-heavy).`
-fn sizes_sentence(smallest: &str, larger: &[(usize, Difference)], qualifiers: &str) -> String {
+/// For example `Compared with 1 replica, throughput is 34 % lower with 3 replicas (write-heavy).`
+fn sizes_sentence(
+    condition: &str,
+    smallest: &str,
+    larger: &[(usize, Difference)],
+    qualifiers: &str,
+) -> String {
     let ratios: Vec<Difference> = larger.iter().map(|(_, ratio)| *ratio).collect();
     let metric = ratios[0].metric;
     let unit = text_if(metric == Metric::OkPerS, PER_SECOND);
-    let changes = larger
-        .iter()
-        .map(|(size, ratio)| lower_or_higher(*ratio, &unit, &format!(" with {size}")));
+    let changes = larger.iter().map(|(replicas, ratio)| {
+        lower_or_higher(*ratio, &unit, &format!(" with {}", size(*replicas)))
+    });
     let text = format!(
         "compared with {smallest}, {} is {}",
         metric.header(),
         series(changes)
     );
+    let text = join_non_empty([condition.to_owned(), text], ", ");
     ended_comparison(&text, &[qualifiers.to_owned()], &ratios)
 }
 
@@ -186,7 +207,7 @@ fn series(clauses: impl IntoIterator<Item = String>) -> String {
 }
 
 /// Gives each metric of some configurations. A short form does not repeat a long list of names.
-fn metric_clauses(by_metric: &[Vec<Reading>], form: Form) -> String {
+fn metric_clauses(by_metric: &[Vec<Reading>], has_only_extremes: bool, form: Form) -> String {
     let mut clauses = Vec::new();
     let mut last_labels = Vec::new();
     for readings in by_metric {
@@ -194,21 +215,31 @@ fn metric_clauses(by_metric: &[Vec<Reading>], form: Form) -> String {
             clauses.push("writes continue without an outage".to_owned());
             continue;
         }
+        let metric = readings[0].metric.header();
+        let values: Vec<String> = readings.iter().map(|reading| reading.value(form)).collect();
+        if values.len() > 1 && distinct(&values).len() == 1 {
+            let value = &values[0];
+            clauses.push(format!(
+                "the {metric} is {value} in each measured configuration"
+            ));
+            continue;
+        }
         let labels: Vec<&str> = readings.iter().map(|reading| &*reading.label).collect();
-        let values = if form != Form::Full && labels.len() > 2 && labels == last_labels {
-            let values = readings.iter().map(|reading| reading.value(form));
-            listed(values, "and") + ", respectively"
-        } else {
-            labelled_values(readings, form)
+        let predicate = match &labelled_values(readings, form)[..] {
+            [lowest, highest] if has_only_extremes => format!("ranges from {lowest} to {highest}"),
+            _ if form != Form::Full && labels.len() > 2 && labels == last_labels => {
+                format!("is {}, respectively", listed(values, "and"))
+            }
+            labelled => format!("is {}", listed(labelled, "and")),
         };
-        clauses.push(format!("the {} is {values}", readings[0].metric.header()));
+        clauses.push(format!("the {metric} {predicate}"));
         last_labels = labels;
     }
     series(clauses)
 }
 
-/// Lists values with their labels. A label of several settings has commas, so it needs parentheses.
-fn labelled_values(readings: &[Reading], form: Form) -> String {
+/// Returns values with their labels. A label of several settings has commas, so it needs parentheses.
+fn labelled_values(readings: &[Reading], form: Form) -> Vec<String> {
     let has_commas = readings.iter().any(|reading| reading.label.contains(", "));
     let values = readings.iter().map(|reading| {
         if has_commas && readings.len() > 1 {
@@ -217,7 +248,7 @@ fn labelled_values(readings: &[Reading], form: Form) -> String {
             reading.labelled_value(form)
         }
     });
-    listed(values, "and")
+    values.collect()
 }
 
 /// Gives some metrics of one configuration.

@@ -5,7 +5,7 @@ use telegraft_formats::settings::Setting;
 
 use super::faults::BOUNDS_CAPTION;
 use super::systems::side_by_side;
-use crate::groups::faults::{any_lost_quorum, duration_s, injected};
+use crate::groups::faults::{any_lost_quorum, duration_s, has_unknown_outage, injected};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::op::ALL;
@@ -334,6 +334,14 @@ pub(crate) fn lost_quorum(context: &Context<'_>, quoted: &[&Group<'_>]) -> Optio
     (!clauses.is_empty()).then(|| clauses + ", and the results include that time.")
 }
 
+/// Like [`lost_quorum`], for all configurations that the `main` finding does not quote.
+pub(crate) fn lost_quorum_beside(context: &Context<'_>, main: Option<&Finding>) -> Option<String> {
+    let quoted = main.map_or(Vec::new(), |main| main.marks.quoted.groups_in(context));
+    let mut others = with_faults(context).concat();
+    others.retain(|group| !quoted.contains(group));
+    lost_quorum(context, &others)
+}
+
 /// Compares the subject with the systems that had the same faults.
 pub(crate) fn comparison(context: &Context<'_>) -> Option<String> {
     let subject = first_directory_sets(context.subject_only()).concat();
@@ -368,7 +376,10 @@ fn sentences(context: &Context<'_>, sets: &[Vec<&Group<'_>>]) -> Option<String> 
     let mut sentences = Vec::new();
     for groups in grouped_by(sets.concat(), |group| faults(group)) {
         sentences.extend(outages(context, &groups).map(|finding| finding.text()));
-        sentences.extend(single_trials(&groups));
+        let mut known = groups.clone();
+        known.retain(|group| !has_unknown_outage(group));
+        sentences.extend(single_trials(&known));
+        sentences.extend(known.iter().filter_map(|group| continued(group, &groups)));
     }
     (!sentences.is_empty()).then(|| sentences.join(" "))
 }
@@ -414,17 +425,41 @@ fn load(context: &Context<'_>, group: &Group<'_>) -> Vec<String> {
     phrases::load(context, group, &omitted)
 }
 
-/// Gives the range behind the means, unless a trial has only a lower bound.
+/// Gives the range behind the means, or the longest stalls if no trial has an outage.
 fn single_trials(groups: &[&Group<'_>]) -> Option<String> {
+    let systems = distinct(groups.iter().map(|group| &group.config().system));
+    // A range over several systems describes none of them.
+    let has_range = systems.len() == 1 && !groups.iter().any(|group| is_lower_bound(group));
+    if !groups.iter().any(|group| is_outage(group)) {
+        let range = span(groups.iter().flat_map(|group| trial_gaps_ms(group)), sig3)?;
+        return has_range.then(|| format!("The longest stall was {range} ms per trial."));
+    }
     let outages_ms: Vec<f64> = groups
         .iter()
         .flat_map(|group| trial_outages_ms(group))
         .collect();
-    let has_means = outages_ms.len() > groups.len() && groups.iter().any(|group| is_outage(group));
-    if !has_means || groups.iter().any(|group| is_lower_bound(group)) {
+    if outages_ms.len() <= groups.len() {
         return None;
     }
-    Some(format!("Single trials had {} ms.", span(outages_ms, sig3)?))
+    let article = if groups.len() > 1 { "Each" } else { "The" };
+    let range = format!("; single trials had {} ms", span(outages_ms, sig3)?);
+    Some(format!(
+        "{article} outage is a mean over trials{}.",
+        text_if(has_range, range)
+    ))
+}
+
+/// Counts the trials without an outage, if other trials of the group had one.
+fn continued(group: &Group<'_>, all: &[&Group<'_>]) -> Option<String> {
+    let outages = trials_with_outage(group);
+    let trials = trial_outages_ms(group).len();
+    (1..trials).contains(&outages).then(|| {
+        let label = text_if(all.len() > 1, format!(" ({})", label_among(group, all)));
+        format!(
+            "In {} of {trials} trials{label}, writes continued as before the fault.",
+            trials - outages
+        )
+    })
 }
 
 /// Says where outages lasted much longer than their elections. Each group has a name that follows

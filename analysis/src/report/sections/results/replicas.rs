@@ -164,7 +164,8 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let main_first = curves.iter().rev();
     let findings: Vec<Finding> = main_first
-        .map_while(|sizes| effect(context, sizes))
+        .zip([None, Some(Setting::Cpus)])
+        .map_while(|(sizes, limit)| effect_under(context, sizes, limit))
         .collect();
     let contention = contention(context, curves.first()?);
     (!findings.is_empty()).then(|| present([Some(paragraph(&findings)), contention]).join(" "))
@@ -173,6 +174,15 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 /// Compares the default and the largest cluster with the smallest. For open loops, it compares the
 /// median of the largest.
 pub(crate) fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<Finding> {
+    effect_under(context, sizes, None)
+}
+
+/// Like [`effect`], with a sentence that begins with the setting `limit`.
+fn effect_under(
+    context: &Context<'_>,
+    sizes: &[&Group<'_>],
+    limit: Option<Setting>,
+) -> Option<Finding> {
     let [smallest, .., largest] = *sizes else {
         return None;
     };
@@ -196,18 +206,18 @@ pub(crate) fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<Find
     let unshared = larger
         .iter()
         .find_map(|(_, ratio)| ratio.unshared_setting());
+    let omitted = present([unshared, limit]);
     let [load, settings] = [phrases::load, phrases::settings].map(|describe| {
         let workload = smallest.config().workload.clone();
-        [
-            vec![workload],
-            describe(context, smallest, unshared.as_slice()),
-        ]
-        .concat()
+        [vec![workload], describe(context, smallest, &omitted)].concat()
     });
     let delayed_acks = waits_for_ack(smallest).then(|| DELAYED_ACKS.to_owned());
     Some(Finding {
         anchor: "replicas",
         content: Content::Sizes {
+            condition: limit.map_or(String::new(), |limit| {
+                format!("under {}", phrases::setting(limit, smallest.config()))
+            }),
             smallest: phrases::replicas(context, smallest),
             larger,
         },
