@@ -98,7 +98,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     let mut comparison = compare(&args, &sides)?;
     if let Some(path) = &args.out {
         let is_earlier_page = |path: &Path| Comparison::is_page(&out_file::content(path));
-        out_file::prepare(path, &sides.concat(), is_earlier_page)?;
+        out_file::check(path, &sides.concat(), is_earlier_page)?;
     }
     let regressions = args
         .fail_on_regression

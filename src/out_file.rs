@@ -11,17 +11,13 @@ use crate::exit::Failure;
 /// No measurement has one of these extensions.
 const DOCUMENT_EXTENSIONS: [&str; 6] = ["txt", "md", "tex", "svg", "pdf", "png"];
 
-/// Creates the directory of `out`. Fails if `out` is one of the `inputs`, or a file in a result
-/// directory that is neither a document nor an earlier output of this command.
-pub(crate) fn prepare(
+/// Fails if `out` is one of the `inputs`, or a file in a result directory that is
+/// neither a document nor an earlier output of this command.
+pub(crate) fn check(
     out: &Path,
     inputs: &[PathBuf],
     is_earlier_output: impl Fn(&Path) -> bool,
 ) -> Result<(), Failure> {
-    // Create the directories first: a path such as `new/../runs.csv` resolves only then.
-    if let Some(parent) = out.parent() {
-        fs::create_dir_all(parent).map_err(Failure::io(format!("write {}", out.display())))?;
-    }
     let Ok(existing) = out.canonicalize() else {
         return Ok(());
     };

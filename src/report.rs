@@ -347,7 +347,7 @@ fn refresh_write_up(
 fn export_json(args: &Args, text: &str) -> Result<Exit, Failure> {
     match &args.out {
         Some(file) => {
-            out_file::prepare(file, &args.directories, is_json_export)?;
+            out_file::check(file, &args.directories, is_json_export)?;
             write_file(file, text)?;
         }
         None => output::print(text)?,

@@ -102,7 +102,7 @@ fn trials(dir: &TempDir, name: &str, ops_per_s: u32) -> String {
 #[test]
 fn regressions_have_their_own_exit_code() {
     let dir = TempDir::new().expect("a directory");
-    let (before, same) = (trials(&dir, "before", 1_000), trials(&dir, "same", 1_001));
+    let (before, same) = (trials(&dir, "before", 1_000), trials(&dir, "same", 1_003));
     let slower = trials(&dir, "slower", 900);
     let single = slower.split(',').next().expect("a file").to_owned();
     for (after, limit, code, expected) in [
