@@ -83,8 +83,13 @@ impl QueryArgs {
             other => Failure::usage(other),
         })?;
         if let Some(out) = out {
-            out_file::prepare(out, &inputs, is_saved_table)?;
-            fs::write(out, bytes).map_err(Failure::io(format!("write {}", out.display())))?;
+            let write_error = || Failure::io(format!("write {}", out.display()));
+            // Create the directories first: a path such as `new/../runs.csv` resolves only then.
+            if let Some(parent) = out.parent() {
+                fs::create_dir_all(parent).map_err(write_error())?;
+            }
+            out_file::check(out, &inputs, is_saved_table)?;
+            fs::write(out, bytes).map_err(write_error())?;
             say!("Wrote {}", out.display());
         } else {
             output::print(&String::from_utf8_lossy(&bytes))?;
