@@ -26,11 +26,14 @@ const NUMBERS: [[&str; 3]; 3] = [
     ["3.5", "3.6", "3.7"],
 ];
 const NAMES: [[&str; 3]; 4] = [
-    ["3.9", "3.10", "3.11"],
-    ["1.1", "1.2", "1.10"],
+    VERSIONS[0],
+    VERSIONS[1],
     ["0412345", "1234567", "7654321"],
     ["9921e10", "1234567", "7654321"],
 ];
+
+/// Names that would have another order as numbers, so a table keeps the order of the file.
+const VERSIONS: [[&str; 3]; 2] = [["3.9", "3.10", "3.11"], ["1.1", "1.2", "1.10"]];
 
 /// The cell of a success, and those of failures.
 const OUTCOMES: [&[&str]; 7] = [
@@ -359,9 +362,11 @@ fn drawn_files_give_their_truth_or_advice_that_leads_to_it() {
             let is_true = |row| case.has_label(row, truth.label) && case.has_values(row, truth);
             assert!(rows.iter().any(is_true), "no {truth:?} in {rows:?}");
         }
-        let first_rows = case
-            .labels
-            .map(|label| rows.iter().position(|row| case.has_label(row, label)));
+        let mut labels = case.labels;
+        if VERSIONS.contains(&labels) {
+            labels.reverse();
+        }
+        let first_rows = labels.map(|label| rows.iter().position(|row| case.has_label(row, label)));
         assert!(first_rows.is_sorted(), "{rows:?}");
         assert_eq!(
             warnings.contains("is cut off"),
