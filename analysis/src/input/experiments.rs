@@ -227,13 +227,13 @@ impl<'d> Directory<'d> {
         if self.merged_into == other.merged_into {
             return true;
         }
-        if self.loads.is_empty() || self.loads != other.loads {
-            return false;
-        }
         // `find-max` writes a directory for each configuration, and may vary several settings.
         let search = data.sources[self.index].search_directory();
         if search.is_some() && search == data.sources[other.index].search_directory() {
             return true;
+        }
+        if self.loads.is_empty() || self.loads != other.loads {
+            return false;
         }
         let differing = self.differing_settings(other);
         if differing.len() > 1 {
