@@ -171,7 +171,13 @@ impl Writer {
 }
 
 fn definition(name: &str, value: &quantities::Value) -> String {
-    let number = value.cell.latex();
+    let number = match &value.cell {
+        // A signed change such as `+2,697` must look the same in math mode.
+        Cell::Text(text) if text.contains(['+', '−']) => {
+            format!("\\mbox{{{}}}", value.cell.latex())
+        }
+        cell => cell.latex(),
+    };
     match &value.reasons[..] {
         [] => format!("\\newcommand{{\\{name}}}{{{number}}}\n"),
         reasons => format!(
