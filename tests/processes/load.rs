@@ -118,7 +118,8 @@ async fn a_running_cluster_is_loaded_audited_and_recorded() {
         (row.arrival.as_str(), row.audit.as_str()),
         ("open", "skipped")
     );
-    assert_eq!((row.target_rate_per_s, row.clients), (Some(40.0), 4));
+    // The clients of a closed loop do not limit the connections of an open one.
+    assert_eq!((row.target_rate_per_s, row.clients), (Some(40.0), 0));
     assert!((15..=80).contains(&due(row)), "{row:?}");
 }
 

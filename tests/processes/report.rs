@@ -36,7 +36,7 @@ fn one_report_covers_several_directories_and_its_path_is_printed() {
     assert_eq!(stderr, format!("Report: {}\n", first.display()));
     let text = fs::read_to_string(&first).expect("a report");
     assert!(
-        text.contains("\n| well | ") && text.contains("\n| open | "),
+        text.contains("\n## well: ") && text.contains("\n## open: "),
         "{text}"
     );
     assert!(!open.join("report.md").exists() && !well.join("report.md").exists());

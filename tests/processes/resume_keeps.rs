@@ -352,6 +352,12 @@ async fn a_full_disk_loses_no_row() {
     };
     let results = small.join("results");
     copy_results(&dir.path().join("results"), &results);
+    // A suite is resumed only on the kind of file system on which it began.
+    let environment = results.join("environment.json");
+    let bytes = fs::read(&environment).expect("it is copied");
+    let mut machine: serde_json::Value = serde_json::from_slice(&bytes).expect("JSON");
+    machine["file_system"] = "tmpfs".into();
+    fs::write(&environment, machine.to_string()).expect("there is space");
     interrupt_second(&results);
     let before = read_tree(&results);
     let filler = small.join("filler");

@@ -77,5 +77,5 @@ async fn status_and_digest_fail_without_a_majority() {
     let status = first.admin("status").await.exits_with(1);
     status.says(&["No leader is known"]);
     let digest = first.admin("digest").await.exits_with(1);
-    digest.says(&["replica 1: ", "1 of 3 voters"]);
+    digest.says(&["Digests after entry", "1 of 3 voters"]);
 }
