@@ -27,7 +27,7 @@ pub(crate) enum Cause {
     #[error("it has NUL bytes: if it is UTF-16, save it with a byte-order mark, or as UTF-8")]
     NulBytes,
     /// The line has a byte that is not UTF-8.
-    #[error("{NOT_UTF8}")]
+    #[error("{NOT_UTF8} (in Excel: \"CSV UTF-8\")")]
     NotUtf8,
     /// The header line lacks this column.
     #[error("there is no column {0}")]

@@ -111,7 +111,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
     // The previous row has a line break in a quoted field.
     assert_eq!(
         problems,
-        ["runs.csv:4: this line is not UTF-8: save the file as UTF-8"]
+        ["runs.csv:4: this line is not UTF-8: save the file as UTF-8 (in Excel: \"CSV UTF-8\")"]
     );
 }
 
