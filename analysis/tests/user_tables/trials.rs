@@ -168,6 +168,18 @@ fn a_failed_run_marks_its_row_and_its_zeros_are_left_out() {
 }
 
 #[test]
+fn a_run_with_an_error_message_and_no_result_has_failed() {
+    let dir = tempfile::tempdir().unwrap();
+    let lines = "nodes,trial,tps,error 3,1,90, 3,2,80, 3,3,,refused 5,1,60, 5,2,50, 5,3,55,";
+    let path = write(dir.path(), lines);
+    assert_eq!(
+        are_flagged(&table(&query(&path), "", "", "")),
+        [true, false]
+    );
+    assert_eq!(column(summary(&report(&[path])), "trials"), "2 3");
+}
+
+#[test]
 fn a_status_that_splits_runs_with_results_evenly_is_a_setting() {
     let dir = tempfile::tempdir().unwrap();
     for (name, up, down) in [

@@ -465,10 +465,17 @@ fn merged_rows_note(table: &RunTable) -> Option<Text> {
     };
     let may_be_setting =
         |column: &&Column| column.is_unknown() && !column.is_from_path || may_be_faults(column);
+    // As a label, such a column would no longer mark the failed runs.
+    let explains_failure = |column: &Column| {
+        table.flaws.iter().enumerate().any(|(row, flaw)| {
+            matches!(flaw, Some(Flaw::Failed | Flaw::LeftOut)) && column.has_error_message(row)
+        })
+    };
     let mut differing: Vec<&Column> = table
         .columns
         .iter()
         .filter(may_be_setting)
+        .filter(|column| !explains_failure(column))
         .filter(|column| column.varies_in(&table.configurations) && !column.names_failed_runs())
         .collect();
     // The likeliest setting comes first: it has the fewest values, and text rather than numbers.

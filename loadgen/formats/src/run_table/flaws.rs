@@ -43,7 +43,8 @@ pub(super) fn find(columns: &mut [Column]) -> Vec<Option<Flaw>> {
         if has_result(columns, row) {
             continue;
         }
-        if *flaw == Some(Flaw::Failed) {
+        let has_message = columns.iter().any(|column| column.has_error_message(row));
+        if *flaw == Some(Flaw::Failed) || has_message {
             *flaw = Some(Flaw::LeftOut);
         }
         for (column, is_measured) in columns.iter_mut().zip(&is_measured) {

@@ -1,5 +1,6 @@
 //! Reads what a cell says about the success of its request or run.
 
+use super::cells::is_number;
 use super::column::Column;
 use super::names::{Meaning, Words, is_missing, list_contains};
 
@@ -84,6 +85,17 @@ impl Column {
         (0..self.texts.len())
             .filter(|row| notation.read(&self.texts[*row]) == Outcome::Failed)
             .collect()
+    }
+
+    /// Whether a column of errors has words such as `connection refused` in a row.
+    pub fn has_error_message(&self, row: usize) -> bool {
+        let text = &self.texts[row];
+        let has_errors = self.meaning == Meaning::Errors
+            || self.is_unknown() && Notation::by_name(&self.name) == Notation::Errors;
+        has_errors
+            && text.contains(char::is_alphabetic)
+            && !is_number(text)
+            && Notation::Errors.read(text) != Outcome::Succeeded
     }
 
     /// Whether the column is named like an outcome, and says that a run failed.
