@@ -99,7 +99,12 @@ impl Values {
         for line in fs::read_to_string(file).unwrap_or_default().lines() {
             if let Some(definition) = line.strip_prefix("\\newcommand{\\") {
                 let (name, value) = definition.split_once('}').unwrap();
-                self.add(format!("{kind} {name}"), vec![value.to_owned()]);
+                // The reason for a mark may be reworded, and `marks/` tests the marks.
+                let value = match value.split_once("\\TelegraftMark") {
+                    Some((number, _)) => format!("{number}}}"),
+                    None => value.to_owned(),
+                };
+                self.add(format!("{kind} {name}"), vec![value]);
             }
         }
     }
