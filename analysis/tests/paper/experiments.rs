@@ -19,7 +19,8 @@ pub(super) fn results(root: &Path, name: &str, edits: &[Edit]) -> PathBuf {
             row.suite = "mine".to_owned();
             edit(row);
             row.config_hash = format!(
-                "{} {} {:?} {:?} {:?}",
+                "{} {} {} {:?} {:?} {:?}",
+                row.duration_s,
                 row.replicas,
                 row.clients,
                 row.rtt_us,
