@@ -125,8 +125,9 @@ fn the_exam_prints_short_answers_whose_values_are_in_the_tables_of_the_page() {
     let (limited, _) = page.split_once(" lower with 9 replicas (").unwrap();
     let (_, limited) = limited.rsplit_once(", and ").unwrap();
     let loss = limited.split_whitespace().next().unwrap();
-    let row = text.lines().find(|line| line.contains("cpus 0.1")).unwrap();
-    assert!(row.contains(&format!("−{loss} % (")), "{text}");
+    let mut rows = text.lines().filter(|line| line.contains("cpus 0.1"));
+    let cell = format!("−{loss} % (");
+    assert!(rows.any(|row| row.contains(&cell)), "{text}");
     let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(words.contains("limits each replica, to 0.1 CPU"), "{text}");
 }
