@@ -149,7 +149,7 @@ fn a_users_table_does_not_replace_the_report_of_results() {
 }
 
 #[test]
-fn a_cluster_size_from_another_directory_is_unpaired_or_excluded_with_a_reason() {
+fn a_cluster_size_from_another_directory_is_unpaired_and_states_its_warm_up() {
     let first = copy("well");
     let second = copy("well");
     // Two searches with different loads would be two experiments.
@@ -177,8 +177,10 @@ fn a_cluster_size_from_another_directory_is_unpaired_or_excluded_with_a_reason()
     );
 
     set_column(second.path(), "warmup_s", "7.5", |_| true);
-    let text = remarks(&summary(&both));
-    assert!(text.contains("×7") && text.contains("warm-up"), "{text}");
+    let summary = summary(&both);
+    assert!(summary.rows.iter().any(|row| row.replicas == 7));
+    let text = remarks(&summary);
+    assert!(text.contains("warmup 7.5s"), "{text}");
 }
 
 /// What happens to a result directory.
