@@ -205,10 +205,14 @@ impl<'d> Directory<'d> {
                 )
             })
             .collect();
+        // An interrupted probe has no row in `find-max.csv`, but it is part of the search too.
+        let is_search = data.sources[merged_into].is_search();
+        let loads = benchmarks.iter().map(|run| load(run));
+        let loads = loads.map(|(workload, arrival, _)| (workload, arrival, is_search));
         Directory {
             index,
             merged_into,
-            loads: benchmarks.iter().map(|run| load(run)).collect(),
+            loads: loads.collect(),
             benchmarks,
             values,
         }
@@ -227,13 +231,13 @@ impl<'d> Directory<'d> {
         if self.merged_into == other.merged_into {
             return true;
         }
+        if self.loads.is_empty() || self.loads != other.loads {
+            return false;
+        }
         // `find-max` writes a directory for each configuration, and may vary several settings.
         let search = data.sources[self.index].search_directory();
         if search.is_some() && search == data.sources[other.index].search_directory() {
             return true;
-        }
-        if self.loads.is_empty() || self.loads != other.loads {
-            return false;
         }
         let differing = self.differing_settings(other);
         if differing.len() > 1 {
