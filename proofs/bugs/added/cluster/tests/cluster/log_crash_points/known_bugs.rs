@@ -4,7 +4,7 @@ use std::panic;
 
 use telegraft_cluster::known_bugs::set_for_thread;
 
-use super::small_segments;
+use super::{Format, small_segments};
 
 #[test]
 fn crashes_show_the_known_bugs_of_the_log() {
@@ -18,7 +18,7 @@ fn crashes_show_the_known_bugs_of_the_log() {
         "lost-directory-accepted",
     ] {
         set_for_thread(Some(bug));
-        let outcome = panic::catch_unwind(|| small_segments().all());
+        let outcome = panic::catch_unwind(|| small_segments().all(Format::One));
         assert!(outcome.is_err(), "{bug} is not found");
     }
 }
