@@ -239,7 +239,11 @@ impl<'d> Directory<'d> {
         if search.is_some() && search == data.sources[other.index].search_directory() {
             return true;
         }
-        let differing = self.differing_settings(other);
+        let mut differing = self.differing_settings(other);
+        if data.sources[self.merged_into].is_search() {
+            // The rates of the probes are a result of the search, and no choice of the user.
+            differing.retain(|setting| *setting != Setting::Rate);
+        }
         if differing.len() > 1 {
             return false;
         }
