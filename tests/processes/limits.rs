@@ -91,19 +91,19 @@ async fn when_idle_the_scarce_resource_is_named() {
     // No other cluster may use the processors meanwhile.
     let _slots = all_slots().await;
     let found = limit(&["--sync-time", "100ms"]).await;
-    assert!(found.starts_with("disk ("), "{found}");
+    assert_eq!(found, "disk");
     let found = limit(&["--rtt", "100ms"]).await;
-    assert!(found.starts_with("network ("), "{found}");
+    assert_eq!(found, "network");
     // On a busy machine, the generator may be late. Then the processors have limited the run.
     let found = limit(&["--rate", "20"]).await;
-    let busy = ["other programs (", "processor ("];
-    let is_busy = busy.iter().any(|it| found.starts_with(it));
+    let busy = ["other programs", "processor"];
+    let is_busy = busy.contains(&found.as_str());
     assert!(found == "nothing" || is_busy, "{found}");
     let spinning = Spinning::start();
     // Without syncs, a slow disk does not matter.
     let found = limit(&["--durability", "none"]).await;
     drop(spinning);
-    assert!(found.starts_with("other programs ("), "{found}");
+    assert_eq!(found, "other programs");
 }
 
 /// How often the generator is tried. Other programs may need its only processor, too.
@@ -148,7 +148,7 @@ async fn when_idle_a_generator_with_too_few_processors_is_named() {
         let arguments = [load.as_slice(), &length, &output].concat();
         start_on_processor(processors[0], &arguments).ended().await;
         found.push(limit_in(dir.path()));
-        if found.iter().any(|limit| limit.starts_with("generator (")) {
+        if found.iter().any(|limit| limit == "generator") {
             null.signal(Signal::TERM);
             assert_eq!(null.ended().await.code, Some(0));
             return;
