@@ -161,16 +161,20 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
             tally,
         } = totals;
         let runs = match runs_without_effect {
-            0 => runs.to_string(),
-            ineffective => format!("{runs}, in {ineffective} without an effect"),
+            0 => Cell::text(runs.to_string()),
+            ineffective => Cell::phrase(
+                format!("{runs}, in {ineffective} without an effect"),
+                Cell::count(runs),
+                vec![("without_effect", Cell::count(ineffective))],
+            ),
         };
         table.row(vec![
             Cell::text(kind.name()).marked_if(runs_without_effect > 0),
-            Cell::text(runs),
+            runs,
             Cell::count(tally.scheduled),
             Cell::count(tally.done),
             Cell::count(tally.happened),
-            Cell::text(observed_effect(context, kind)),
+            observed_effect(context, kind),
         ]);
     }
     let frames = proxy_total(context, |links| links.frames);
@@ -201,64 +205,70 @@ fn proxy_total(context: &Context<'_>, count: fn(&LinkTotals) -> u64) -> u64 {
 
 /// Describes the observed effects of a kind of fault. Events of processes come from `events.csv`,
 /// those of frames from the links.
-fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
-    let with_noun = |n: u64, what| pluralize(n as usize, what);
-    let frames = |counter, how: &str| {
-        format!(
-            "{} {how}",
-            with_noun(proxy_total(context, counter), "frame")
-        )
+fn observed_effect(context: &Context<'_>, kind: FaultKind) -> Cell {
+    let frames = |counter| proxy_total(context, counter);
+    let runs = context.data.stress.iter();
+    let runs = runs.filter_map(|stress| context.data.run_of(stress));
+    let events = runs.flat_map(|run| &run.events);
+    let events = events.filter(|event| event.event == kind.begin()).count() as u64;
+    let (number, noun, verb) = match kind {
+        FaultKind::Kill => (events, "process", "killed"),
+        FaultKind::Pause => (events, "process", "paused"),
+        FaultKind::Restart => (events, "process", "terminated"),
+        FaultKind::DiskFull => (events, "disk", "filled"),
+        FaultKind::Members => (events, "replica", "removed"),
+        FaultKind::Partition => return partition_effect(context),
+        FaultKind::Delay | FaultKind::Throttle => (
+            frames(|links| links.delayed),
+            "frame",
+            "delayed (delay and throttle)",
+        ),
+        FaultKind::Loss => (frames(|links| links.lost), "frame", "lost"),
+        FaultKind::Duplicate => (frames(|links| links.duplicated), "frame", "duplicated"),
+        FaultKind::Reorder => (frames(|links| links.reordered), "frame", "reordered"),
     };
-    let events = || {
-        let runs = context.data.stress.iter();
-        let runs = runs.filter_map(|stress| context.data.run_of(stress));
-        let events = runs.flat_map(|run| &run.events);
-        let of_kind = events.filter(|event| event.event == kind.begin());
-        of_kind.count() as u64
-    };
-    match kind {
-        FaultKind::Kill => format!("{} killed", with_noun(events(), "process")),
-        FaultKind::Pause => format!("{} paused", with_noun(events(), "process")),
-        FaultKind::Restart => format!("{} terminated", with_noun(events(), "process")),
-        FaultKind::DiskFull => format!("{} filled", with_noun(events(), "disk")),
-        FaultKind::Members => format!("{} removed", with_noun(events(), "replica")),
-        FaultKind::Partition => {
-            let by_proxies = format!(
-                "{}, {} broken",
-                frames(|links| links.dropped_by_cuts, "dropped"),
-                with_noun(proxy_total(context, |links| links.broken), "connection")
-            );
-            let has_counts =
-                |verdict: &&StressVerdict| in_namespaces(verdict) && verdict.cuts_counted;
-            let kernel_totals = || {
-                verdicts(context)
-                    .filter(has_counts)
-                    .map(|verdict| verdict.link_totals)
-            };
-            let by_kernel = format!(
-                "in network namespaces {} dropped, {} rejected with a reset",
-                with_noun(
-                    sum(kernel_totals().map(|links| links.dropped_by_cuts)),
-                    "packet"
-                ),
-                with_noun(sum(kernel_totals().map(|links| links.broken)), "packet")
-            );
-            let has_proxies = verdicts(context).any(|verdict| !in_namespaces(verdict));
-            let has_kernel_counts = kernel_totals().next().is_some();
-            match (has_proxies, has_kernel_counts) {
-                (true, true) => format!("{by_proxies}; {by_kernel}"),
-                (false, true) => by_kernel,
-                (true, false) => by_proxies,
-                (false, false) => "not counted".to_owned(),
-            }
-        }
-        FaultKind::Delay | FaultKind::Throttle => {
-            frames(|links| links.delayed, "delayed (delay and throttle)")
-        }
-        FaultKind::Loss => frames(|links| links.lost, "lost"),
-        FaultKind::Duplicate => frames(|links| links.duplicated, "duplicated"),
-        FaultKind::Reorder => frames(|links| links.reordered, "reordered"),
+    Cell::phrase(
+        format!("{} {verb}", pluralize(number as usize, noun)),
+        Cell::count(number),
+        vec![("what", Cell::text(format!("{noun} {verb}")))],
+    )
+}
+
+/// Gives the counts of the proxies, and those of the kernel in network namespaces.
+fn partition_effect(context: &Context<'_>) -> Cell {
+    let mut clauses = Vec::new();
+    let mut frames = Cell::Unknown;
+    let mut extras = Vec::new();
+    if verdicts(context).any(|verdict| !in_namespaces(verdict)) {
+        let dropped = proxy_total(context, |links| links.dropped_by_cuts);
+        let broken = proxy_total(context, |links| links.broken);
+        clauses.push(format!(
+            "{} dropped, {} broken",
+            pluralize(dropped as usize, "frame"),
+            pluralize(broken as usize, "connection")
+        ));
+        frames = Cell::count(dropped);
+        extras.push(("what", Cell::text("frame dropped")));
+        extras.push(("broken_connections", Cell::count(broken)));
     }
+    let counted =
+        verdicts(context).filter(|verdict| in_namespaces(verdict) && verdict.cuts_counted);
+    let totals: Vec<LinkTotals> = counted.map(|verdict| verdict.link_totals).collect();
+    if !totals.is_empty() {
+        let dropped = sum(totals.iter().map(|links| links.dropped_by_cuts));
+        let rejected = sum(totals.iter().map(|links| links.broken));
+        clauses.push(format!(
+            "in network namespaces {} dropped, {} rejected with a reset",
+            pluralize(dropped as usize, "packet"),
+            pluralize(rejected as usize, "packet")
+        ));
+        extras.push(("dropped_packets", Cell::count(dropped)));
+        extras.push(("rejected_packets", Cell::count(rejected)));
+    }
+    if clauses.is_empty() {
+        return Cell::text("not counted");
+    }
+    Cell::phrase(clauses.join("; "), frames, extras)
 }
 
 /// Counts operations by kind, consistency and outcome.
