@@ -1,5 +1,6 @@
 //! Reports on stress runs, including those with malformed files.
 
+use std::collections::HashMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -298,4 +299,32 @@ fn pictures_of_violations_are_embedded_as_images() {
     let report = report::write(&path).unwrap();
     let expected = "- ⚠ verdict/telegraft-3-stress-s8.1.svg: it is not valid UTF-8";
     assert!(report.terminal.contains(expected), "{}", report.terminal);
+}
+
+#[test]
+fn csv_has_one_count_in_each_field() {
+    let (_dir, path) = consistent_run();
+    let mut verdict = StressFixture::consistent(5, 7).verdict_file();
+    verdict.link_totals.dropped_by_cuts = 2_097;
+    verdict.link_totals.broken = 3;
+    verdict.link_totals.delayed = 18_143;
+    fs::write(verdict_path(&path), serde_json::to_vec(&verdict).unwrap()).unwrap();
+    report::write(&path).unwrap();
+    let mut reader = csv::Reader::from_path(path.join("tables/stress-faults.csv")).unwrap();
+    let rows: Vec<HashMap<String, String>> = reader.deserialize().map(Result::unwrap).collect();
+    let row = |fault| rows.iter().find(|row| row["fault"] == fault).unwrap();
+    assert_eq!(row("delay")["seen"], "18143");
+    assert_eq!(row("partition")["seen"], "2097");
+    assert_eq!(row("partition")["seen_broken_connections"], "3");
+}
+
+#[test]
+fn a_violated_situation_is_the_answer_on_consistency() {
+    let (_dir, path) = consistent_run();
+    let file = r#"{"schema_version": 1, "system": "telegraft", "interrupted": false,
+        "situations": [{"name": "old-leader", "standing": "violated"}]}"#;
+    fs::write(path.join("situations.json"), file).unwrap();
+    let report = report::write(&path).unwrap();
+    assert!(verdict_line(&report).contains("old-leader"));
+    assert!(!report.markdown.contains("**Consistent"));
 }

@@ -13,6 +13,7 @@ use crate::lists::{distinct, listed, text_if};
 use crate::number::{all_digits, count, sig3};
 use crate::report::document::{Cell, Text};
 use crate::report::sections::results::situations;
+use crate::report::sections::summary;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
@@ -49,7 +50,8 @@ pub(crate) fn main_findings(context: &Context<'_>) -> Vec<Text> {
     if stress.is_empty() {
         return Vec::new();
     }
-    let mut findings = vec![answer(stress).headline];
+    // An audit or a situation may have found what the stress runs did not.
+    let mut findings = vec![summary::verdict(context).headline];
     findings.extend(problem_runs(stress));
     findings.push(Text::plain(coverage_sentence(stress)));
     findings.extend(fresh_reads_finding(stress));
