@@ -194,11 +194,16 @@ fn effect_under(
     } else {
         Metric::OkPerS
     };
+    // Readers compare the curves with and without CPU limits, so both have the end of the shorter.
+    let curves = curves(context);
+    let ends = curves.iter().filter_map(|curve| curve.last());
+    let ends: Vec<usize> = ends.map(|end| end.config().replicas).collect();
     let mut quoted = vec![smallest];
     let mut larger = Vec::new();
     for &group in &sizes[1..] {
         let size = group.config().replicas;
-        if group == largest || size == MAIN_CLUSTER_SIZE && !group.is_open() {
+        let is_default = size == MAIN_CLUSTER_SIZE && !group.is_open();
+        if group == largest || ends.contains(&size) || is_default {
             larger.push((size, difference(group, smallest, main_op(group), metric)?));
             quoted.push(group);
         }
