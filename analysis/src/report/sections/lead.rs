@@ -15,6 +15,7 @@ use crate::input::system::is_default;
 use crate::lists::{distinct, listed};
 use crate::report::document::{Block, Figure, Link, OPEN_PLOTS, Section, TableId, Text};
 use crate::report::wording::context::Context;
+use crate::report::wording::description::title;
 use crate::report::wording::phrases::pluralize;
 
 /// A headline names up to this many workloads or systems. Above that, it counts them.
@@ -57,7 +58,7 @@ pub(super) fn headline(context: &Context<'_>) -> Option<String> {
     let swept: Vec<_> = context
         .swept()
         .filter(|varied| varied.is_general_setting())
-        .map(|varied| varied.setting.names().title.to_owned())
+        .map(|varied| title(varied.setting))
         .collect();
     if !swept.is_empty() {
         text += &format!(", by {}", listed(&swept, "and"));

@@ -92,8 +92,6 @@ impl Design {
 fn key_title(key: Key) -> &'static str {
     match key {
         Key::Workload => "workload",
-        // A heading has no values, so it needs no unit.
-        Key::Of(setting @ Setting::Rate) => setting.names().title,
         Key::Of(setting) => title(setting),
     }
 }

@@ -8,9 +8,10 @@ use std::collections::HashSet;
 
 use telegraft_formats::settings::Setting;
 
+use super::names::title_with_unit;
 use super::names::{Namer, NamingKey, SUBJECT};
 use super::statement::{Prominence, Property, Statement};
-use super::{Content, Extent, Item, Scope, sites, title};
+use super::{Content, Extent, Item, Scope, sites};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::lists::{distinct, grouped_by, listed};
@@ -209,7 +210,7 @@ impl Merger<'_> {
                 .sort_by(|(one, _), (other, _)| key.order(self.groups[*one], self.groups[*other]));
             let values = statements.iter().filter_map(|(_, said)| said.value.clone());
             return Content::Values {
-                title: key.setting().map_or("workload", title),
+                title: key.setting().map_or("workload", title_with_unit),
                 values: distinct(values),
             };
         }

@@ -90,7 +90,7 @@ impl Names {
                 let amount = || english::amount(setting, groups[*at].config());
                 own_name.map_or_else(amount, str::to_owned)
             });
-            return format!("{} {}", title(setting), listed(amounts, "and"));
+            return format!("{} {}", title_with_unit(setting), listed(amounts, "and"));
         }
         listed(self.all.iter().map(|(name, _)| name), "and")
     }
@@ -196,9 +196,16 @@ impl<'n> Namer<'n> {
 }
 
 /// Names a setting before a list of its values.
-pub(crate) fn title(setting: Setting) -> &'static str {
+pub(super) fn title_with_unit(setting: Setting) -> &'static str {
     match setting {
         Setting::Rate => "offered rate in ops/s",
+        _ => title(setting),
+    }
+}
+
+/// Names a setting in a sentence or a heading.
+pub(crate) fn title(setting: Setting) -> &'static str {
+    match setting {
         Setting::Batch => "batch size",
         Setting::Rtt => "added RTT",
         Setting::ClientRtt => "added client RTT",
