@@ -200,8 +200,7 @@ const TOPICS: [Topic; 11] = [
         title: "How long does an election take?",
         metrics: &[Metric::ElectionTime],
         answers: |context, _| {
-            // A new variant would break the public `Question`, and an election is part of a
-            // failover.
+            // In JSON, an election is part of a failover.
             let rank = subject_if(elections::is_the_subject(context));
             ranked(rank, Question::Failover, elections::answer(context))
         },
@@ -244,6 +243,10 @@ const TOPICS: [Topic; 11] = [
             if all_systems.is_sweep() && rank != Rank::Normal {
                 let text = sweep::effects::answer(all_systems, Setting::System);
                 return ranked(rank, Question::Systems, text);
+            }
+            if systems::has_only_a_program(all_systems) {
+                let text = "No other system was measured.".to_owned();
+                return ranked(Rank::Detail, Question::Systems, [text]);
             }
             ranked(rank, Question::Systems, systems::answer(all_systems))
         },
@@ -306,8 +309,8 @@ pub(crate) struct Headline {
 }
 
 impl Headline {
-    /// Returns a label and the text beside it. Some topics share a [`Question`], because a new
-    /// variant would break that public enum.
+    /// Returns a label and the text beside it. Some topics share a [`Question`], because the
+    /// manual lists its values in JSON.
     pub(crate) fn labelled(&self) -> (String, String) {
         let label = match self.anchor {
             "places" => "Placement".to_owned(),

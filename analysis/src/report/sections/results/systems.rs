@@ -138,6 +138,14 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     }
 }
 
+/// Whether all benchmarks are of one system that is not the default. [`table`] then compares nothing,
+/// but still says what that system guarantees.
+pub(crate) fn has_only_a_program(context: &Context<'_>) -> bool {
+    let clusters = context.select(|group| !group.is_null_system());
+    let systems = distinct(clusters.iter().map(|group| &group.config().system));
+    systems.len() == 1 && !is_default(clusters[0].config())
+}
+
 /// Gives the throughput of each system, from the fastest. The first group is the subject's.
 fn throughput_sentence(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     let named = |group: &&Group<'_>| {
