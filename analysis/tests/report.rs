@@ -45,6 +45,11 @@ fn default_draft(paths: &[PathBuf]) -> Result<report::Draft, AnalysisError> {
     report::draft(&report::Arguments::unnamed(paths), &[])
 }
 
+/// Returns the summary that the commands print, without colours.
+fn printed(draft: &report::Draft) -> String {
+    anstream::adapter::strip_str(&draft.styled_summary("")).to_string()
+}
+
 fn write_default_paper(paths: &[PathBuf], out: &Path) -> Result<report::Paper, AnalysisError> {
     report::write_paper(&report::Arguments::unnamed(paths), &[], out)
 }
@@ -572,7 +577,7 @@ fn repeated_fsync_stalls_in_the_disk_probe_are_reported() {
 #[test]
 fn delivery_summary_shows_delivery_latency() {
     let draft = crate::default_draft(&[committed("delivery")]).unwrap();
-    let text = draft.summary().terminal("");
+    let text = printed(&draft);
     assert!(text.contains("replicas  delivery p50 ms  ops/s"), "{text}");
     assert!(line_with(&text, "poll-2s", 0).contains(" 1,000 "), "{text}");
 }

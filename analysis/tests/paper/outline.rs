@@ -9,7 +9,7 @@ use proptest::sample::subsequence;
 use serde_json::Value;
 use telegraft_analysis::AnalysisError;
 use telegraft_analysis::report::{Arguments, Draft, default_out, draft, write_paper};
-use telegraft_test_support::set_cells;
+use telegraft_test_support::{ensure_column, set_cells};
 
 use super::experiments::{delays, results, sizes};
 use super::subject::{generated, program_results};
@@ -258,4 +258,18 @@ fn similar_names_and_too_many_experiments_are_refused() {
         too_many,
         AnalysisError::TooManyExperiments { count: 251 }
     ));
+}
+
+#[test]
+fn the_terminal_keeps_the_notes_on_each_experiments_values() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path();
+    sizes(root, "sizes");
+    let runs = delays(root, "delays").join("runs.csv");
+    let has_note = |line| report(root, line).styled_summary("").contains("steal");
+    assert!(!has_note("sizes delays"));
+    ensure_column(&runs, "machine_stolen");
+    set_cells(&runs, "machine_stolen", "0.04", |row, _| row > 1);
+    assert!(has_note("delays"));
+    assert!(has_note("sizes delays"));
 }

@@ -271,8 +271,9 @@ fn the_suite_of_another_system_does_not_choose_the_percentiles() {
     let dir = tempfile::tempdir().unwrap();
     let paths = ["etcd", "mine"].map(|name| program_results(dir.path(), name, name, &[(3, 930)]));
     fs::write(paths[0].join("suite.toml"), "percentiles = [75]\n").unwrap();
-    assert!(summary(&paths[..1]).terminal("").contains("p75"));
-    assert!(!summary(&paths).terminal("").contains("p75"));
+    let printed = |paths| crate::printed(&crate::default_draft(paths).unwrap());
+    assert!(printed(&paths[..1]).contains("p75"));
+    assert!(!printed(&paths).contains("p75"));
 }
 
 #[test]

@@ -52,7 +52,7 @@ fn versions_are_compared_by_their_interleaved_trials() {
         program_results(dir.path(), "exam", "old", &[(3, 930)]),
         versions(dir.path()),
     ];
-    let text = summary(&paths).terminal("");
+    let text = crate::printed(&crate::default_draft(&paths).unwrap());
     assert!(
         text.contains("directory") && text.contains("  versions  "),
         "{text}"

@@ -322,10 +322,9 @@ fn a_rate_comes_with_the_think_time_that_limits_it() {
     let pause = "a mean think time of 100 ms";
     let draft = draft(dir.path());
     assert_order(&printed(&draft), &["Load", pause]);
-    assert_order(
-        &draft.summary().terminal(""),
-        &["Throughput", pause, "Load"],
-    );
+    let mut answers = draft.summary().answers.iter();
+    let speed = answers.find(|answer| answer.question == Question::Speed);
+    assert!(speed.unwrap().text.contains(pause));
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod findings;
 mod selection;
 
+use std::collections::HashSet;
 use std::fs;
 
 use telegraft_analysis::report::{self, Draft, Question};
@@ -82,8 +83,13 @@ fn a_swept_setting_comes_before_the_replicas() {
 fn the_terminal_has_every_row() {
     let counts: Vec<usize> = (1..=20).collect();
     let (_dir, draft) = reported(1, &client_sweep(&counts, &[1, 3, 5]));
-    let text = draft.summary().terminal("");
-    assert_eq!(text.matches("  ok\n").count(), 60, "{text}");
+    let text = crate::printed(&draft);
+    let is_number = |word: &str| word.parse::<usize>().is_ok();
+    let rows = text.lines().filter_map(|line| {
+        let names: Vec<&str> = line.split_whitespace().take(2).collect();
+        (names.len() == 2 && names.iter().copied().all(is_number)).then_some(names)
+    });
+    assert_eq!(rows.collect::<HashSet<_>>().len(), 60, "{text}");
 }
 
 #[test]

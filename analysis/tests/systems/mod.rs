@@ -120,10 +120,7 @@ fn the_report_compares_throughput_and_failover_of_all_systems() {
     assert_has(markdown, "| 4,000–9,000 | 1,000 | 3 |");
     let ratios = table(&paths, "systems", &["system", "ops_per_s_ratio"]);
     assert_has(&ratios.join("\n"), "etcd ×3 | 0.33");
-    assert_has(
-        &summary.terminal("More: details\nPage: report.html"),
-        "5,200 ms",
-    );
+    assert_has(&crate::printed(&draft), "5,200");
     assert_has(markdown, "delays injected by proxies");
     assert!(!markdown.contains("nats ×3, local"), "{markdown}");
     let read_plot = |plot| fs::read_to_string(paths[0].join(format!("plots/{plot}.svg"))).unwrap();

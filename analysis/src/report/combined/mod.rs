@@ -16,7 +16,7 @@ use std::collections::{HashMap, HashSet};
 use telegraft_formats::results::Problem;
 
 use crate::input::data::Data;
-use crate::lists::{grouped_by, listed};
+use crate::lists::{grouped_by, listed, up_to};
 use crate::report::document::{Block, Document, Figure, Link, Section, Table, Text, qualified};
 use crate::report::outline::{Entry, EntryKind};
 use crate::report::own::OwnReport;
@@ -24,7 +24,8 @@ use crate::report::sections::answers::Answer;
 use crate::report::sections::reproduce;
 use crate::report::sections::summary::{self, Row, Summary};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::pluralize;
+
+const MAX_NAMES_IN_TITLE: usize = 5;
 
 /// Something of an experiment, with the experiment's name.
 type Named<'n, T> = (&'n str, T);
@@ -94,10 +95,12 @@ fn by_experiment<'n>(texts: impl IntoIterator<Item = Named<'n, Text>>, all: usiz
 
 fn attributed(mut same: Vec<Named<'_, Text>>, all: usize) -> Text {
     same.dedup_by_key(|(name, _)| *name);
-    let names = if same.len() == all {
-        "Each experiment: ".to_owned()
-    } else {
-        listed(same.iter().map(|(name, _)| name), "and") + ": "
+    let names = listed(same.iter().map(|(name, _)| name), "and");
+    // A count in the text holds for each of them, and is not their sum.
+    let names = match same.len() {
+        count if count == all => "Each experiment: ".to_owned(),
+        1 => format!("{names}: "),
+        _ => format!("Each of {names}: "),
     };
     let (_, text) = same.swap_remove(0);
     if text.is_marked() {
@@ -136,11 +139,8 @@ pub(super) fn document(
             .collect(),
     );
     lead.blocks.push(Block::Links(links));
-    let title = format!(
-        "Telegraft: {} in {} directories",
-        pluralize(reports.len(), "experiment"),
-        whole.data.sources.len()
-    );
+    let names = reports.iter().map(|report| report.name.clone()).collect();
+    let title = format!("Telegraft: {}", up_to(MAX_NAMES_IN_TITLE, names));
     let mut document = Document::new(title, lead.blocks);
     let shared = shared::sections(reports, &summary.verdict, &files.tables);
     for section in sections.into_iter().chain(shared) {
@@ -195,10 +195,11 @@ impl Files {
         let lead = own.lead.iter().filter(|block| !is_repeated_verdict(block));
         section.blocks.extend(lead.cloned());
         let directories = entry.data.sources.iter().map(|source| &source.name);
-        let directories = Text::plain(listed(directories, "and"));
+        let directories = listed(directories, "and");
         if let Some(Block::Facts(facts)) = section.blocks.iter_mut().rfind(|block| is_facts(block))
+            && directories != report.name
         {
-            facts.push(("Directories".to_owned(), directories));
+            facts.push(("Directories".to_owned(), Text::plain(directories)));
         }
         if entry.kind == EntryKind::Questions {
             section.sections = shared::without(&own.sections);

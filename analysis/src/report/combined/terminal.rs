@@ -8,7 +8,7 @@ use crate::report::output::summary::{heading, paragraphs, warnings};
 use crate::report::own::OwnReport;
 use crate::report::sections::summary::Summary;
 
-/// Returns the verdict and the warnings, and then each experiment's finding and main table.
+/// Returns the verdict and the warnings, and then each experiment's finding, main table and facts.
 pub(in crate::report) fn styled(summary: &Summary, reports: &[OwnReport], end: &str) -> String {
     let mut parts = vec![summary.styled_verdict() + &warnings(&summary.warnings)];
     for report in reports {
@@ -20,6 +20,7 @@ pub(in crate::report) fn styled(summary: &Summary, reports: &[OwnReport], end: &
             let (table, _) = report.summary.main_table(&report.layout);
             parts.push(table);
         }
+        parts.push(report.summary.styled_facts(&report.layout));
     }
     parts.push(end.to_owned());
     paragraphs(&parts)

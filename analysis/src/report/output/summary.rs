@@ -30,44 +30,12 @@ const LABEL: Style = AnsiColor::Cyan.on_default().bold();
 const NOTE: Style = Style::new().dimmed();
 
 impl Summary {
-    /// Returns the summary as text with 80 columns, without colours.
-    /// [`Draft::styled_summary`](crate::report::Draft::styled_summary) also has the costs of
-    /// replicas, or another second table.
-    ///
-    /// `end` has the last lines, for example the path of the report's page.
-    pub fn terminal(&self, end: &str) -> String {
-        let answers: Vec<_> = self
-            .answers
-            .iter()
-            .map(|answer| (answer.question.label(), answer.text.clone()))
-            .collect();
-        let experiments = self
-            .rows
-            .chunk_by(|one, next| one.experiment == next.experiment);
-        let tables = experiments.map(|rows| {
-            let own = Summary {
-                rows: rows.to_vec(),
-                ..self.clone()
-            };
-            let name = rows[0].experiment.as_deref().map(heading);
-            name.unwrap_or_default() + &styled_table(&table(rows)) + &own.row_notes()
-        });
-        let text = paragraphs(&[
-            self.styled_verdict() + &warnings(&self.warnings),
-            tables.collect::<Vec<_>>().join("\n"),
-            labelled(&answers, LABEL),
-            self.notes.iter().map(|text| note(text)).collect(),
-            end.to_owned(),
-        ]);
-        anstream::adapter::strip_str(&text).to_string()
-    }
-
-    /// Returns the summary with the escape sequences of its styles.
+    /// Returns the summary as text with 80 columns, with the escape sequences of its styles. `end` has
+    /// the last lines, for example the path of the report's page.
     pub(in crate::report) fn styled(&self, layout: &Layout, end: &str) -> String {
         let (above, below) = self
             .warnings
             .split_at(self.warnings.len() - layout.warnings_below);
-        let main = table(&self.rows);
         let (results, mut explained) = self.main_table(layout);
         let extra_tables: Vec<String> = layout
             .secondary_tables
@@ -80,22 +48,27 @@ impl Summary {
             .map(|text| note(&text.terminal()))
             .collect();
         let answers: Vec<_> = layout.headlines.iter().map(Headline::labelled).collect();
-        let has_ceiling = main.position("ceiling").is_some();
-        let facts: Vec<_> = layout
-            .facts
-            .iter()
-            .filter(|fact| fact.label != Label::Ceiling || has_ceiling)
-            .map(|fact| (fact.label.to_string(), fact.text.clone()))
-            .collect();
         paragraphs(&[
             self.styled_verdict() + &warnings(above),
             results,
             warnings(below),
             extra_tables.join("\n") + &omitted_table_warnings,
             labelled(&answers, LABEL),
-            labelled(&facts, NOTE),
+            self.styled_facts(layout),
             end.to_owned(),
         ])
+    }
+
+    /// Returns the set-up of the main table, and the notes on its values.
+    pub(in crate::report) fn styled_facts(&self, layout: &Layout) -> String {
+        let has_ceiling = table(&self.rows).position("ceiling").is_some();
+        let facts: Vec<_> = layout
+            .facts
+            .iter()
+            .filter(|fact| fact.label != Label::Ceiling || has_ceiling)
+            .map(|fact| (fact.label.to_string(), fact.text.clone()))
+            .collect();
+        labelled(&facts, NOTE)
     }
 
     /// Returns the main table with its notes, and the doubts that they explain.

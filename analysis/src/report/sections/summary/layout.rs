@@ -1,5 +1,5 @@
-//! Selects the tables, headlines and facts of a printed summary. They are kept apart from
-//! [`Summary`], because a new field would break that public struct.
+//! Selects the tables, headlines and facts of a printed summary. They come from the report's
+//! document, which is made from the [`Summary`].
 
 use std::collections::HashSet;
 

@@ -6,7 +6,7 @@
 //! | `rows.rs` | the compared configurations |
 //! | `facts.rs` | the conditions of the rows, and how to read them |
 //! | `backlog.rs` | the note on a backlog that drained through few connections |
-//! | `layout.rs` | what a printed summary has beyond its public fields |
+//! | `layout.rs` | the further tables and sentences of a printed summary |
 
 mod backlog;
 mod facts;
