@@ -15,15 +15,9 @@
 //! The lives run in both formats of a segment. A file that is cut short is the one state that must not open, and no
 //! crash may leave it.
 //!
-//! # What the tests have found
-//!
-//! They find the known bugs of the log (`proofs/bugs`) one by one. Each of these bugs was once built in and found,
-//! too: a torn end is not replaced by zeros; recovery syncs nothing, or not the directory; a small file is renamed
-//! before it is synced, or its directory is not synced, or not synced again by the restart that finds it; a segment is
-//! renamed before its header is synced; superseded terms are kept.
-//!
-//! They do not notice if the length of a new segment is not synced, because the sync of the header covers it. Nor do
-//! they notice if recovery accepts a batch with a wrong number, because no crash leaves one. `log_decay.rs` tests that.
+//! The tests must find the known bugs of the log (`proofs/bugs`). They cannot notice if the length of a new segment is
+//! not synced, because the sync of the header covers it. Nor can they notice if recovery accepts a batch with a wrong
+//! number, because no crash leaves one. `log_decay.rs` tests that.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

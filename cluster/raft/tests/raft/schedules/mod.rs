@@ -11,30 +11,7 @@
 //! that seed, and with `TELEGRAFT_KEEP=0,3` only these of its faults happen. `TELEGRAFT_SCHEDULES=100000` runs that
 //! many schedules per test.
 //!
-//! # What the schedules have found
-//!
-//! Each of these bugs was once built into the core, and the schedules failed because of the rule meant for it. Most
-//! of them are kept in `proofs/bugs`.
-//!
-//! - Elections: messages leave before term and vote are durable; a replica votes twice, or without comparing logs; a
-//!   restart forgets the vote or the term; pre-votes, or votes of an earlier term, count; a quorum is one short; no
-//!   pre-vote; no CheckQuorum.
-//! - Promises and leases: no promise after hearing from a leader, or after a restart, or one that ends with the
-//!   term; a lease that counts from the response, has no margin for drift, or continues after TimeoutNow; a transfer
-//!   without its mark.
-//! - Replication: entries acknowledged before they are durable; a completion that counts a superseded suffix; a
-//!   durable index that outlives the suffix; matching entries removed; a commit index beyond the last new entry;
-//!   entries sent that were read for an earlier step; the response to a heartbeat that waits for entries; entries
-//!   dropped from memory before the state machine got them.
-//! - Commitment: an entry of an earlier term committed by counting; the leader counted before its own disk has the
-//!   entry; learners counted.
-//! - Reads: served without a round, by a round that was already under way, or by one of an earlier term of the same
-//!   leader; served before the first commit of the term; at an index one too low; by a follower from its own commit
-//!   index, or from the response to a request of its earlier run.
-//! - Members: replicas that a change removes never campaign, though only they have the change; a late checkpoint removes
-//!   entries that another leader has sent meanwhile.
-//! - Recovery: hints ignored, lost entries not noticed, an unreachable peer not probed, a failed read of the log or a
-//!   lost request not repeated, reads forgotten when a leader steps down.
+//! The schedules must find the known bugs of the core (`proofs/bugs`), each by the rule that is meant for it.
 
 mod disk;
 mod judge;
