@@ -1,14 +1,18 @@
 //! A follower forwards the sends of its sockets: in order, without waiting for responses, and at most once.
 
+use std::io;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
 use serde_json::json;
 use telegraft_cluster::chat::{Action, SessionKey};
-use telegraft_cluster::http::{HttpOptions, LeaderInfo, MAX_MESSAGE_BYTES, Refusal};
+use telegraft_cluster::env::{BoxFuture, Stream, TcpTransport, Transport};
+use telegraft_cluster::http::{HttpOptions, LeaderInfo, MAX_MESSAGE_BYTES, Refusal, SimServer};
+use tokio::io::{copy_bidirectional, duplex};
 use tokio::net::TcpListener;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::http_support::{Cluster, Fake, Server, Socket, assert_problem, soon};
 use crate::socket_requests::{leader, patient, send, slow_leader, writes_arrived};
@@ -24,7 +28,7 @@ fn take_bodies(fake: &Fake) -> Vec<Bytes> {
 }
 
 /// Returns the statuses of the next answers, by their ids.
-async fn statuses(socket: &mut Socket, count: usize) -> Vec<u64> {
+async fn statuses(socket: &mut Socket<impl Stream>, count: usize) -> Vec<u64> {
     let mut answers = Vec::new();
     for _ in 0..count {
         answers.push(socket.receive().await);
@@ -37,7 +41,7 @@ async fn statuses(socket: &mut Socket, count: usize) -> Vec<u64> {
 }
 
 /// Waits until the server has read all earlier frames, and checks that it has answered none of them.
-async fn assert_all_open(socket: &mut Socket) {
+async fn assert_all_open(socket: &mut Socket<impl Stream>) {
     let answer = socket.ask(r#"{"id":"read","op":"read","room_id":1}"#).await;
     assert_eq!(answer["id"], "read");
 }
@@ -144,38 +148,54 @@ async fn one_socket_takes_only_a_quarter_of_the_relay() {
     assert!(arrived.into_iter().eq(ids.map(|id| id.to_string())));
 }
 
-/// Starts a follower. Its relay opens only once a leader serves on the returned port.
-async fn follower_of_port(deadline: Duration) -> (Server, TcpListener) {
-    let port = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = format!("http://{}", port.local_addr().unwrap());
-    let options = HttpOptions {
-        deadline,
-        ..patient()
-    };
-    (
-        Server::with(&Fake::follower_of(Some(url)), options).await,
-        port,
-    )
-}
-
-const DEADLINE: Duration = Duration::from_secs(5);
-/// More than half of [`DEADLINE`].
+/// More than half of the default deadline.
 const OPENING_TIME: Duration = Duration::from_millis(2700);
 
-#[tokio::test]
+/// A leader that accepts a connection at once, and serves it only after [`OPENING_TIME`].
+#[derive(Debug)]
+struct LateLeader(SimServer);
+
+impl Transport for LateLeader {
+    fn connect(&self, address: String) -> BoxFuture<'_, io::Result<Box<dyn Stream>>> {
+        Box::pin(async move {
+            let mut to_leader = self.0.connect(address).await?;
+            let (stream, mut to_follower) = duplex(64 << 10);
+            tokio::spawn(async move {
+                sleep(OPENING_TIME).await;
+                copy_bidirectional(&mut to_follower, &mut to_leader).await
+            });
+            Ok(Box::new(stream) as Box<dyn Stream>)
+        })
+    }
+}
+
+/// Opens a socket to the follower of a [`LateLeader`]. All connections are in memory, so a test can use virtual time.
+async fn socket_with_late_relay(leader: &Arc<Fake>) -> Socket<Box<dyn Stream>> {
+    let leader = LateLeader(SimServer::new(Arc::clone(leader), Arc::new(TcpTransport)));
+    let follower = Fake::follower_of(Some("http://leader".to_owned()));
+    Socket::open_simulated(&SimServer::new(follower, Arc::new(leader))).await
+}
+
+#[tokio::test(start_paused = true)]
 async fn opening_the_relay_does_not_count_as_queueing() {
-    let (follower, port) = follower_of_port(DEADLINE).await;
-    let mut socket = Socket::open(&follower).await;
+    let mut socket = socket_with_late_relay(&leader()).await;
+    let began = Instant::now();
     socket.send_all([send(0, "x")]).await;
     assert_all_open(&mut socket).await;
-    sleep(OPENING_TIME).await;
-    let _leader = Server::on(port, &leader(), patient());
     assert_eq!(statuses(&mut socket, 1).await, [201]);
+    assert!(began.elapsed() > HttpOptions::default().deadline / 2);
 }
 
 #[tokio::test]
 async fn a_send_whose_deadline_passes_while_the_relay_opens_is_not_written() {
-    let (follower, port) = follower_of_port(Duration::from_secs(1)).await;
+    // The relay opens only once a leader serves on this port.
+    let port = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", port.local_addr().unwrap());
+    let options = HttpOptions {
+        deadline: Duration::from_secs(1),
+        ..patient()
+    };
+    let follower = Server::with(&Fake::follower_of(Some(url)), options).await;
     let mut socket = Socket::open(&follower).await;
     assert_problem(
         &socket.ask(send(0, "late")).await,
@@ -189,18 +209,14 @@ async fn a_send_whose_deadline_passes_while_the_relay_opens_is_not_written() {
     assert_eq!(take_bodies(&fake)[0], "next");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_wait_at_the_follower_counts_against_the_deadline() {
-    let (follower, port) = follower_of_port(DEADLINE).await;
-    let mut socket = Socket::open(&follower).await;
-    let began = Instant::now();
-    socket.send_all([send(0, "overdue")]).await;
-    sleep(OPENING_TIME).await;
     let fake = slow_leader();
-    let _leader = Server::on(port, &fake, patient());
-    assert_problem(&socket.receive().await, 504, "unanswered");
-    let (took, due) = (began.elapsed(), DEADLINE + Duration::from_secs(1));
-    assert!(took >= due && took < due + OPENING_TIME / 2, "{took:?}");
+    let mut socket = socket_with_late_relay(&fake).await;
+    let began = Instant::now();
+    assert_problem(&socket.ask(send(0, "overdue")).await, 504, "unanswered");
+    let due = HttpOptions::default().deadline + Duration::from_secs(1);
+    assert_eq!(began.elapsed(), due);
 
     // The leader's late answer is dropped, and the socket goes on.
     fake.gate.add_permits(2);

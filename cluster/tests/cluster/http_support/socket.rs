@@ -2,13 +2,15 @@
 
 use futures_util::{SinkExt, StreamExt};
 use serde_json::Value;
+use telegraft_cluster::env::{Stream, Transport};
+use telegraft_cluster::http::SimServer;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
 use super::{Server, soon};
 
-pub(crate) struct Socket(pub(crate) WebSocketStream<TcpStream>);
+pub(crate) struct Socket<S = TcpStream>(pub(crate) WebSocketStream<S>);
 
 impl Socket {
     pub(crate) async fn open(server: &Server) -> Socket {
@@ -25,7 +27,21 @@ impl Socket {
     async fn over(socket: TcpSocket, server: &Server) -> Socket {
         let stream = socket.connect(server.address).await.unwrap();
         stream.set_nodelay(true).unwrap();
-        let url = format!("ws://{}/v1/socket", server.address);
+        Socket::shake_hands(&server.address.to_string(), stream).await
+    }
+}
+
+impl Socket<Box<dyn Stream>> {
+    /// Opens a socket in memory, for a test on virtual time.
+    pub(crate) async fn open_simulated(server: &SimServer) -> Self {
+        let stream = server.connect(String::new()).await.unwrap();
+        Socket::shake_hands("localhost", stream).await
+    }
+}
+
+impl<S: Stream> Socket<S> {
+    async fn shake_hands(host: &str, stream: S) -> Self {
+        let url = format!("ws://{host}/v1/socket");
         Socket(
             soon("a handshake", client_async(url, stream))
                 .await
