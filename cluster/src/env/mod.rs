@@ -1,5 +1,5 @@
 //! The environment of a node: clock, disk, network, threads and randomness. Production uses the operating
-//! system's, and a simulation uses those of [`testbed::sim`](crate::testbed::sim).
+//! system's, and a simulation uses those of `testbed::sim`.
 
 mod clock;
 mod disk;

@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -154,13 +154,14 @@ impl Server {
     }
 
     /// Serves a simulated connection, which no sweep closes.
+    #[cfg(feature = "simulation")]
     pub(super) fn take_simulated(self: &Arc<Self>, stream: Box<dyn Stream>) {
         let number = self
             .handler
             .counters
             .accepted
             .fetch_add(1, Ordering::Relaxed);
-        let local = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+        let local = SocketAddr::from(([127, 0, 0, 1], 0));
         let connection = Connection::new(self, Arc::new(Phase::new(0)), number, local);
         tokio::spawn(connection.serve(stream));
     }

@@ -69,6 +69,7 @@ mod read_answer;
 mod refusal;
 mod reply;
 mod route;
+#[cfg(feature = "simulation")]
 mod simulated;
 mod socket;
 
@@ -89,6 +90,7 @@ pub use origin::{InvalidOrigin, Origin};
 pub(crate) use read_answer::MAX_READY_BYTES;
 pub use read_answer::{MessageStream, ReadAnswer, ReadResult};
 pub use refusal::Refusal;
+#[cfg(feature = "simulation")]
 pub use simulated::SimServer;
 
 use std::future::Future;
