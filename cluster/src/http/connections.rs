@@ -253,7 +253,7 @@ impl Server {
     /// Closes all connections: idle ones at once, others after their answer, and the rest at the
     /// deadline. WebSockets close themselves.
     async fn drain(&self, clock: &mut Clock) {
-        self.handler.draining.begin();
+        self.handler.draining.set(()).expect("a server stops once");
         let deadline = Instant::now() + self.handler.options.drain_timeout;
         loop {
             self.sweep(clock, false);

@@ -11,12 +11,12 @@ use hyper::Request;
 use hyper::body::Incoming;
 use hyper::header::{AUTHORIZATION, CONNECTION, HeaderValue};
 use hyper::http::request::Parts;
+use tokio::sync::SetOnce;
 
 use super::backend::{AnyBackend, ChangeRefused};
 use super::body::{self, RequestBodies};
 use super::departure::{Departure, FinWatch};
 use super::descriptor_budget::DescriptorBudget;
-use super::draining::Draining;
 use super::forward::{FORWARDED, Forwarder, redirect};
 use super::guard::Guard;
 use super::headers::{self, RequestHeaders};
@@ -41,7 +41,8 @@ pub(super) struct Handler {
     pub(super) backend: Arc<dyn AnyBackend>,
     pub(super) options: HttpOptions,
     pub(super) counters: Counters,
-    pub(super) draining: Draining,
+    /// Set when the server begins to stop. Each connection is then closed after its open requests.
+    pub(super) draining: SetOnce<()>,
     pub(super) sockets: Sockets,
     pub(super) guard: Guard,
     pub(super) descriptors: Arc<DescriptorBudget>,
@@ -70,7 +71,7 @@ impl Handler {
             backend,
             options,
             counters: Counters::default(),
-            draining: Draining::default(),
+            draining: SetOnce::new(),
             sockets: Sockets::new(options.max_connections),
             guard,
             forwarder: Forwarder::new(options.connect_timeout, to_leader, Arc::clone(&descriptors)),
@@ -118,7 +119,7 @@ impl Handler {
         {
             reply.headers_mut().insert(CLUSTER, cluster.clone());
         }
-        if close || self.draining.has_begun() {
+        if close || self.draining.initialized() {
             reply
                 .headers_mut()
                 .insert(CONNECTION, HeaderValue::from_static("close"));
@@ -190,7 +191,7 @@ impl Handler {
                 self.read(parameters.request(read)?, self.deadline(&headers))
                     .await
             }
-            Route::Socket if self.draining.has_begun() => Err(Refusal::Stopping.into()),
+            Route::Socket if self.draining.initialized() => Err(Refusal::Stopping.into()),
             Route::Socket => {
                 let handshake = Handshake {
                     // The guard has refused a wrong token.

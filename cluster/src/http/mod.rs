@@ -22,12 +22,12 @@
 //! | `number` | whole numbers in requests |
 //! | `forward` | forwards writes to the leader |
 //! | `departure` | tells the leader that a client has given up |
-//! | `connections`, `phase`, `io`, `draining` | connections: their number, timeouts and sockets, and how they end when the server stops |
+//! | `connections`, `phase`, `io` | connections: their number, timeouts and sockets, and how they end when the server stops |
 //! | `descriptor_budget` | bounds the file descriptors of clients and of forwarding |
 //! | `read_answer`, `pages`, `outgoing` | long pages, which are read while they are sent |
 //! | `memory` | bounds the memory of long requests and answers |
 //! | `budget` | bounds the memory of each socket's requests and pages |
-//! | `metrics`, `process` | `/metrics` |
+//! | `metrics` | `/metrics` |
 //! | `socket` | many requests on one WebSocket |
 //! | `listen` | how a subscription asks the backend for its next page |
 //! | `null` | the null system: a backend that does nothing |
@@ -46,7 +46,6 @@ mod connection_rounds;
 mod connections;
 mod departure;
 mod descriptor_budget;
-mod draining;
 mod forward;
 mod guard;
 mod handler;

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use tokio::task::JoinError;
 
@@ -90,7 +90,11 @@ pub enum NodeError {
         reason: String,
     },
     /// The options name none of the members of the data directory.
-    #[error("{}", other_peers(directory, cluster_id, members))]
+    #[error(
+        "data directory {directory} belongs to cluster {cluster_id} with the members {members}, and --peers names none of \
+         them. If the directory is the right one and all replicas have moved, add --cluster-id {cluster_id}{}",
+        advice.map(|advice| format!(". {advice}")).unwrap_or_default()
+    )]
     OtherPeers {
         /// The data directory.
         directory: PathBuf,
@@ -98,6 +102,8 @@ pub enum NodeError {
         cluster_id: String,
         /// The members in the directory's log, as `--peers` would name them.
         members: String,
+        /// What else to do, if the replica has never had a leader.
+        advice: Option<&'static str>,
     },
     /// A replica that is catching up cannot go on alone.
     #[error(
@@ -109,19 +115,6 @@ pub enum NodeError {
         id: NodeId,
         /// The last entry in the checkpoint.
         checkpoint: LogIndex,
-    },
-    /// As [`NodeError::OtherPeers`], for a replica that has never had a leader.
-    #[error(
-        "{}. {FIRST_PEERS_ADVICE}",
-        other_peers(directory, cluster_id, members)
-    )]
-    OtherFirstPeers {
-        /// The data directory.
-        directory: PathBuf,
-        /// The id of the cluster to which the data directory belongs.
-        cluster_id: String,
-        /// The members in the directory's log, as `--peers` would name them.
-        members: String,
     },
 }
 
@@ -167,14 +160,6 @@ pub enum OptionsError {
         /// The address that was given for the option.
         address: SocketAddr,
     },
-}
-
-fn other_peers(directory: &Path, cluster_id: &str, members: &str) -> String {
-    format!(
-        "data directory {} belongs to cluster {cluster_id} with the members {members}, and --peers names none of \
-         them. If the directory is the right one and all replicas have moved, add --cluster-id {cluster_id}",
-        directory.display()
-    )
 }
 
 fn peer_address_clause(peer: Option<&str>) -> String {

@@ -44,10 +44,6 @@ impl Drop for Inner {
 }
 
 impl Node {
-    pub(super) fn new(inner: Inner) -> Self {
-        Node(Arc::new(inner))
-    }
-
     /// Waits until the node cannot go on, and returns the reason.
     pub async fn failed(&self) -> String {
         self.0.context.fatal.raised().await

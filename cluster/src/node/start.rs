@@ -15,11 +15,11 @@ use super::consensus::{self, Admission, Consensus, LeaseNotes};
 use super::error::NodeError;
 use super::handle::{Inner, Node};
 use super::mailboxes::applier::{
-    ApplierRequest, LISTENERS_CAPACITY, READS_CAPACITY, WORK_CAPACITY, Work,
+    ApplierRequest, LISTENERS_CAPACITY, READS_CAPACITY, WORK_CAPACITY,
 };
 use super::mailboxes::consensus::{Mailbox, mailbox};
 use super::mailboxes::writer::{APPENDS_CAPACITY, Queued};
-use super::mailboxes::{self, COMPARED_CAPACITY, Compared, IMAGES_CAPACITY, TRANSFERS_CAPACITY};
+use super::mailboxes::{COMPARED_CAPACITY, IMAGES_CAPACITY, TRANSFERS_CAPACITY};
 use super::peers::local::Local;
 use super::peers::transfers::Transfers;
 use super::peers::wire::Transfer;
@@ -137,7 +137,8 @@ pub(super) async fn start_as(
     context.shared.note_ids(&settings.used_ids);
     let (transfers_tx, transfers) = mpsc::channel(TRANSFERS_CAPACITY);
     let (writer_tx, writer_queue) = mpsc::channel(APPENDS_CAPACITY);
-    let channels = Channels::new(restored.hard_state.term, writer_tx, transfers);
+    let (requests_tx, requests) = mpsc::channel(READS_CAPACITY);
+    let term = restored.hard_state.term;
 
     let now = context.now();
     // ⚠ Mix in the time: a node that restarts with the same seed must not repeat the numbers of its ReadIndex requests.
@@ -167,7 +168,7 @@ pub(super) async fn start_as(
         more_peers: Notify::new(),
         stale_copy: Mutex::new(stale_copy),
         refusals: Mutex::default(),
-        applier_requests: channels.requests_tx.clone(),
+        applier_requests: requests_tx,
         transfers: transfers_tx,
     });
     let peers = Peers::new(Arc::clone(&local), Roster::of(&core));
@@ -185,7 +186,10 @@ pub(super) async fn start_as(
         check,
         core,
         mailbox,
-        channels,
+        term,
+        writer_tx,
+        transfers,
+        requests,
         local,
         peers,
         listener,
@@ -276,60 +280,6 @@ fn spawn_log_writer(
     Ok(())
 }
 
-/// The ends of the channels that the async actors and the [`Node`] get.
-struct Channels {
-    view: watch::Receiver<View>,
-    view_tx: watch::Sender<View>,
-    compared: mpsc::Receiver<(NodeId, Compared)>,
-    compared_tx: mpsc::Sender<(NodeId, Compared)>,
-    applied: watch::Receiver<Applied>,
-    applied_tx: watch::Sender<Applied>,
-    writer_tx: mpsc::Sender<Queued>,
-    transfers: mpsc::Receiver<(NodeId, Transfer)>,
-    listeners: mpsc::Receiver<mailboxes::applier::Listener>,
-    listeners_tx: mpsc::Sender<mailboxes::applier::Listener>,
-    requests: mpsc::Receiver<ApplierRequest>,
-    requests_tx: mpsc::Sender<ApplierRequest>,
-    work: mpsc::Receiver<Work>,
-    work_tx: mpsc::Sender<Work>,
-}
-
-impl Channels {
-    fn new(
-        term: Term,
-        writer_tx: mpsc::Sender<Queued>,
-        transfers: mpsc::Receiver<(NodeId, Transfer)>,
-    ) -> Channels {
-        let (work_tx, work) = mpsc::channel(WORK_CAPACITY);
-        let (requests_tx, requests) = mpsc::channel(READS_CAPACITY);
-        let (listeners_tx, listeners) = mpsc::channel(LISTENERS_CAPACITY);
-        let (applied_tx, applied) = watch::channel(Applied::default());
-        let (compared_tx, compared) = mpsc::channel(COMPARED_CAPACITY);
-        let (view_tx, view) = watch::channel(View {
-            role: Role::Follower,
-            term,
-            leader: None,
-            serving: false,
-        });
-        Channels {
-            view,
-            view_tx,
-            compared,
-            compared_tx,
-            applied,
-            applied_tx,
-            writer_tx,
-            transfers,
-            listeners,
-            listeners_tx,
-            requests,
-            requests_tx,
-            work,
-            work_tx,
-        }
-    }
-}
-
 /// What the async actors are made of. The log writer runs already, and no later step can fail.
 struct Parts {
     context: Context,
@@ -342,7 +292,10 @@ struct Parts {
     check: Check,
     core: Raft,
     mailbox: Mailbox,
-    channels: Channels,
+    term: Term,
+    writer_tx: mpsc::Sender<Queued>,
+    transfers: mpsc::Receiver<(NodeId, Transfer)>,
+    requests: mpsc::Receiver<ApplierRequest>,
     local: Arc<Local>,
     peers: Peers,
     listener: Box<dyn Listener>,
@@ -354,7 +307,7 @@ impl Parts {
         Checkpoints {
             images,
             drops: Drops {
-                applier_requests: self.channels.requests_tx.clone(),
+                applier_requests: self.local.applier_requests.clone(),
                 reader: self.reader.clone(),
                 retention: settings.limits.retention,
                 context: self.context.clone(),
@@ -371,21 +324,30 @@ impl Parts {
     /// Connects the actors by their channels, and spawns them.
     fn spawn_actors(self, settings: &Settings) -> Running {
         let (images_tx, images) = mpsc::channel(IMAGES_CAPACITY);
+        let (work_tx, work) = mpsc::channel(WORK_CAPACITY);
+        let (listeners_tx, listeners) = mpsc::channel(LISTENERS_CAPACITY);
+        let (applied_tx, applied) = watch::channel(Applied::default());
+        let (compared_tx, compared) = mpsc::channel(COMPARED_CAPACITY);
+        let (view_tx, view) = watch::channel(View {
+            role: Role::Follower,
+            term: self.term,
+            leader: None,
+            serving: false,
+        });
         let checkpoints = self.checkpoints(settings, images);
         let Parts {
             context,
-            channels,
             reader,
             local,
             ..
         } = self;
         let transfers = Transfers {
-            inbox: channels.transfers,
+            inbox: self.transfers,
             outboxes: self.peers.outboxes(),
             directory: settings.data_dir.clone(),
             durability: settings.durability,
             sessions: settings.limits.sessions,
-            applied: channels.applied.clone(),
+            applied: applied.clone(),
             reader: reader.clone(),
             ballast: self.ballast,
             context: context.clone(),
@@ -400,12 +362,12 @@ impl Parts {
             reader.clone(),
             &settings.limits,
             applier::Channels {
-                work: channels.work,
-                requests: channels.requests,
+                work,
+                requests: self.requests,
                 batch: settings.bounds.batch_of_other_actors().min(READS_CAPACITY),
-                listeners: channels.listeners,
-                applied: channels.applied_tx,
-                compared: channels.compared_tx,
+                listeners,
+                applied: applied_tx,
+                compared: compared_tx,
                 images: images_tx,
             },
         );
@@ -418,30 +380,30 @@ impl Parts {
             LeaseNotes::new(local.data_dir.clone(), settings.timing.promise_for_lease()),
             consensus::Channels {
                 peers: self.peers,
-                writer: channels.writer_tx,
-                applier: channels.work_tx,
-                applied: channels.applied.clone(),
-                view: channels.view_tx,
-                compared: channels.compared,
+                writer: self.writer_tx,
+                applier: work_tx,
+                applied: applied.clone(),
+                view: view_tx,
+                compared,
             },
         );
         let spawner = &context.env.spawner;
         let actors = vec![
             spawner.spawn(Box::pin(consensus.run())),
             spawner.spawn(Box::pin(applier.run())),
-            spawner.spawn(Box::pin(links::accept(local, self.listener))),
+            spawner.spawn(Box::pin(links::accept(Arc::clone(&local), self.listener))),
             spawner.spawn(Box::pin(checkpoints.run())),
             spawner.spawn(Box::pin(transfers.run())),
             spawner.spawn(Box::pin(checker::run(context.clone(), self.check))),
         ];
-        let node = Node::new(Inner {
+        let node = Node(Arc::new(Inner {
             context,
             cluster_id: self.cluster_id,
-            applier_requests: channels.requests_tx,
-            listeners: channels.listeners_tx,
-            view: channels.view,
-            applied: channels.applied,
-        });
+            applier_requests: local.applier_requests.clone(),
+            listeners: listeners_tx,
+            view,
+            applied,
+        }));
         Running { node, actors }
     }
 }

@@ -66,7 +66,7 @@ pub(in crate::http) async fn serve(
         needs_token: handshake.needs_token,
         ending: None,
     };
-    let mut stopping = pin!(handler.draining.begun());
+    let mut stopping = pin!(handler.draining.wait());
     let ending = loop {
         handler.sockets.rounds.admit().await;
         let turn = poll_fn(|context| Poll::Ready(socket.take_turn(context, stopping.as_mut())));
@@ -126,7 +126,7 @@ impl Socket<'_> {
     fn take_turn(
         &mut self,
         context: &mut Context<'_>,
-        stopping: Pin<&mut impl Future<Output = ()>>,
+        stopping: Pin<&mut impl Future>,
     ) -> Result<Next, Ending> {
         if self.ending.is_none() && stopping.poll(context).is_ready() {
             self.end(Ending::Stopping);

@@ -21,24 +21,13 @@ pub(crate) fn check_related(settings: &Settings, restored: &Restored) -> Result<
     let members = restored.in_force();
     let members = members.all().into_iter();
     let members: Vec<String> = members.map(|(id, at)| format!("{id}={at}")).collect();
-    let members = members.join(",");
-    let directory = settings.data_dir.clone();
-    let cluster_id = settings.cluster_id.clone();
-    Err(
-        if may_have_had_wrong_peers(settings, &cluster_id, restored) {
-            NodeError::OtherFirstPeers {
-                directory,
-                cluster_id,
-                members,
-            }
-        } else {
-            NodeError::OtherPeers {
-                directory,
-                cluster_id,
-                members,
-            }
-        },
-    )
+    let may_be_mistaken = may_have_had_wrong_peers(settings, &settings.cluster_id, restored);
+    Err(NodeError::OtherPeers {
+        directory: settings.data_dir.clone(),
+        cluster_id: settings.cluster_id.clone(),
+        members: members.join(","),
+        advice: may_be_mistaken.then_some(FIRST_PEERS_ADVICE),
+    })
 }
 
 /// Warns of each difference between the options and the log of a replica of `cluster_id`.

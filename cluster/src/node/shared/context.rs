@@ -44,7 +44,7 @@ impl Context {
             shared: Arc::default(),
             metrics: Arc::new(Metrics::new(lasting)),
             lifecycle: Lifecycle::default(),
-            fatal: Fatal::new(),
+            fatal: Fatal::default(),
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, RwLock};
 
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, SetOnce};
 
 use super::health::OwnHealth;
 use crate::chat::Digest;
@@ -273,7 +273,7 @@ impl Shared {
 }
 
 /// Why a node has stopped by itself.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 struct End {
     reason: String,
     /// Whether the node can restart at once.
@@ -281,14 +281,10 @@ struct End {
 }
 
 /// Signals that the node must stop. Only the first reason is kept.
-#[derive(Clone, Debug)]
-pub(crate) struct Fatal(watch::Sender<Option<End>>);
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Fatal(Arc<SetOnce<End>>);
 
 impl Fatal {
-    pub(crate) fn new() -> Self {
-        Fatal(watch::channel(None).0)
-    }
-
     /// Signals that the node must stop and start again, with the reason.
     pub(crate) fn start_again(&self, reason: String) {
         self.end(End {
@@ -299,8 +295,7 @@ impl Fatal {
 
     /// Whether the node has stopped only to start again.
     pub(crate) fn starts_again(&self) -> bool {
-        let end = self.0.borrow();
-        end.as_ref().is_some_and(|end| end.starts_again)
+        self.0.get().is_some_and(|end| end.starts_again)
     }
 
     /// Signals that the node must stop, with the reason.
@@ -312,29 +307,21 @@ impl Fatal {
     }
 
     fn end(&self, end: End) {
-        self.0.send_if_modified(|first| {
-            if first.is_some() {
-                return false;
-            }
-            if end.starts_again {
-                tracing::info!("{}", end.reason);
-            } else {
-                tracing::error!("{}", end.reason);
-            }
-            *first = Some(end);
-            true
-        });
+        // Log before the waiting tasks wake up, because they may end the process.
+        if self.0.initialized() {
+            return;
+        }
+        if end.starts_again {
+            tracing::info!("{}", end.reason);
+        } else {
+            tracing::error!("{}", end.reason);
+        }
+        // This fails if another thread has just given a reason.
+        let _ = self.0.set(end);
     }
 
     /// Waits until the node must stop, and returns the reason.
     pub(crate) async fn raised(&self) -> String {
-        let mut receiver = self.0.subscribe();
-        let reason = receiver.wait_for(Option::is_some).await;
-        reason
-            .expect("this keeps the sender alive")
-            .as_ref()
-            .expect("waited for")
-            .reason
-            .clone()
+        self.0.wait().await.reason.clone()
     }
 }
