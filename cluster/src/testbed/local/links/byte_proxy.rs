@@ -8,6 +8,7 @@ use std::future::pending;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -20,7 +21,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::dialers::Dialers;
 use super::hold::{self, Hold};
-use super::link::{Link, LinkMap, count};
+use super::link::{Link, LinkMap};
 use super::{LinkFault, Route};
 use crate::testbed::timer::Timer;
 
@@ -83,7 +84,7 @@ pub(super) async fn connect(
     let mut replica = None;
     let passing = connect_and_relay(there, back, &mut dialer, route.replica, &mut replica);
     let broken_by = |link: &Link| {
-        count(&link.counters.broken, 1);
+        link.counters.lock().broken += 1;
         Err(Halt::Broken)
     };
     let passed = tokio::select! {
@@ -143,7 +144,7 @@ async fn wait_for_links(there: &Link, back: &Link, dialer: &mut TcpStream) -> io
                 if read? == 0 {
                     return Err(io::ErrorKind::UnexpectedEof.into());
                 }
-                count(&cut.counters.dropped_by_cuts, 1);
+                cut.counters.lock().dropped_by_cuts += 1;
             }
         }
     }
@@ -199,8 +200,8 @@ async fn take<'a>(
             return;
         };
         let is_held = link.is_silent();
-        count(&link.counters.frames, usize::from(bytes > 0));
-        count(&link.counters.dropped_by_cuts, usize::from(is_held));
+        link.counters.lock().frames += u64::from(bytes > 0);
+        link.counters.lock().dropped_by_cuts += u64::from(is_held);
         let piece = Piece {
             read: read.map(|_| input.split().freeze()),
             sent: Instant::now(),
@@ -250,7 +251,8 @@ async fn deliver(
         if to.write_all(&bytes).await.is_err() {
             break;
         }
-        count(&link.counters.carried_bytes, bytes.len());
+        let carried_bytes = &link.counters.carried_bytes;
+        carried_bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
     }
     Ok(())
 }
@@ -271,7 +273,7 @@ impl Schedule<'_> {
             let fault = *self.faults.borrow_and_update();
             if fault.cut.is_some() {
                 if !std::mem::replace(&mut piece.is_held, true) {
-                    count(&self.link.counters.dropped_by_cuts, 1);
+                    self.link.counters.lock().dropped_by_cuts += 1;
                 }
                 self.faults.changed().await.map_err(io::Error::other)?;
                 self.mended = Some(Instant::now());
@@ -305,6 +307,6 @@ async fn travel(
         let length = Duration::from_secs_f64(bytes as f64 / bytes_per_s as f64);
         timer.until(link.take_turn(due, length)).await?;
     }
-    count(&link.counters.delayed, usize::from(due > sent));
+    link.counters.lock().delayed += u64::from(due > sent);
     Ok(())
 }

@@ -11,7 +11,7 @@ use super::Route;
 use super::forward::{
     LinkPair, discard_while_silent, forward, read_handshake, shake_hands, wait_for_end,
 };
-use super::link::{LinkMap, count};
+use super::link::LinkMap;
 use super::queue::Queue;
 use crate::node::peers::wire::Hello;
 use crate::raft::NodeId;
@@ -49,7 +49,7 @@ pub(super) async fn connect(
         reached = connect_to_replica(ways, &mut dialer, route, &hello, &mut input) => Some(reached?),
     };
     let Some(mut replica) = reached else {
-        count(&there.counters.broken, 1);
+        there.counters.lock().broken += 1;
         return dialer.set_zero_linger();
     };
     let mut queue = Queue::default();
@@ -58,7 +58,7 @@ pub(super) async fn connect(
         () = there.until_reset() => {}
         ended = forward(ways, &mut dialer, &mut replica, &mut input, &mut queue) => return ended,
     }
-    count(&there.counters.broken, 1);
+    there.counters.lock().broken += 1;
     queue.drop_all(there);
     // Without a linger time, closing sends a reset.
     dialer.set_zero_linger()?;

@@ -1,8 +1,8 @@
 //! The link from one replica to another: its fault, its random numbers and its counters.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use rand::rngs::StdRng;
@@ -27,37 +27,15 @@ pub(super) type LinkMap = BTreeMap<(NodeId, NodeId), Arc<Link>>;
 /// The counters of all links together.
 #[derive(Debug, Default)]
 pub(super) struct Counters {
-    pub(super) frames: AtomicU64,
-    pub(super) lost: AtomicU64,
-    pub(super) duplicated: AtomicU64,
-    pub(super) reordered: AtomicU64,
-    pub(super) delayed: AtomicU64,
-    pub(super) throttled: AtomicU64,
-    pub(super) dropped_by_cuts: AtomicU64,
-    pub(super) broken: AtomicU64,
+    counts: Mutex<LinkCounts>,
     /// The bytes that proxies which pass bytes have written to their receivers.
     pub(super) carried_bytes: AtomicU64,
 }
 
 impl Counters {
-    pub(super) fn read(&self) -> LinkCounts {
-        let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
-        LinkCounts {
-            frames: read(&self.frames),
-            lost: read(&self.lost),
-            duplicated: read(&self.duplicated),
-            reordered: read(&self.reordered),
-            delayed: read(&self.delayed),
-            throttled: read(&self.throttled),
-            dropped_by_cuts: read(&self.dropped_by_cuts),
-            broken: read(&self.broken),
-        }
+    pub(super) fn lock(&self) -> MutexGuard<'_, LinkCounts> {
+        self.counts.lock().expect(NO_PANIC)
     }
-}
-
-/// Adds `more` to a counter.
-pub(super) fn count(counter: &AtomicU64, more: usize) {
-    counter.fetch_add(more as u64, Ordering::Relaxed);
 }
 
 /// The random decisions about one frame.
@@ -125,7 +103,7 @@ impl Link {
         let mut busy_until = self.busy_until.lock().expect(NO_PANIC);
         let free = busy_until.unwrap_or(ready);
         let is_held_up = free > ready || length >= LONG_TURN;
-        count(&self.counters.throttled, usize::from(is_held_up));
+        self.counters.lock().throttled += u64::from(is_held_up);
         let earliest = Instant::now().checked_sub(CATCH_UP).unwrap_or(ready);
         *busy_until.insert(free.max(ready).max(earliest) + length)
     }

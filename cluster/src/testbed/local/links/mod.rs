@@ -322,7 +322,7 @@ impl FaultLinks {
     }
 
     pub(super) fn counts(&self) -> LinkCounts {
-        self.counters.read()
+        *self.counters.lock()
     }
 
     pub(super) fn carried_bytes(&self) -> u64 {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use tokio::time::Instant;
 
-use super::link::{FaultDecision, Link, Way, count};
+use super::link::{FaultDecision, Link, Way};
 use super::{LinkCut, LinkFault};
 use crate::node::peers::wire::MAX_FRAME_BYTES;
 
@@ -65,9 +65,10 @@ impl Queue {
     /// Queues a frame that arrived at `now`.
     pub(super) fn push(&mut self, frame: BytesMut, now: Instant, fault: &LinkFault, link: &Link) {
         let counters = &link.counters;
-        count(&counters.frames, 1);
+        counters.lock().frames += 1;
         if fault.cut.is_some() {
-            return count(&counters.dropped_by_cuts, 1);
+            counters.lock().dropped_by_cuts += 1;
+            return;
         }
         let FaultDecision {
             lost,
@@ -75,12 +76,13 @@ impl Queue {
             ways: [way, copys_way],
         } = link.draw(fault);
         if lost {
-            return count(&counters.lost, 1);
+            counters.lock().lost += 1;
+            return;
         }
         let copy = duplicated.then(|| frame.clone());
         self.put(frame, now, way);
         if let Some(copy) = copy {
-            count(&counters.duplicated, 1);
+            counters.lock().duplicated += 1;
             self.put(copy, now, copys_way);
         }
     }
@@ -130,11 +132,11 @@ impl Queue {
             // count for small frames.
             let waited = self.line_free.is_some_and(|free| free > arrived);
             if waited && fault.bytes_per_s.is_some() {
-                count(&counters.throttled, 1);
+                counters.lock().throttled += 1;
             }
             self.line_free = fault.bytes_per_s.map(|_| carried);
             if due > carried {
-                count(&counters.delayed, 1);
+                counters.lock().delayed += 1;
             }
             if way.overtaken && self.held.is_none() {
                 self.held = Some((frame, now + OVERTAKING));
@@ -142,7 +144,7 @@ impl Queue {
             }
             out.extend_from_slice(&frame);
             if let Some((held, _)) = self.held.take() {
-                count(&counters.reordered, 1);
+                counters.lock().reordered += 1;
                 out.extend_from_slice(&held);
             }
         }
@@ -180,7 +182,7 @@ impl Queue {
     /// Drops all frames on their way, because the link is cut.
     pub(super) fn drop_all(&mut self, link: &Link) {
         let dropped = self.frames.len() + usize::from(self.held.is_some());
-        count(&link.counters.dropped_by_cuts, dropped);
+        link.counters.lock().dropped_by_cuts += dropped as u64;
         *self = Queue::default();
     }
 }
@@ -240,7 +242,7 @@ mod tests {
         }
 
         fn counts(&self) -> LinkCounts {
-            self.link.counters.read()
+            *self.link.counters.lock()
         }
     }
 
