@@ -60,9 +60,4 @@ impl History {
     pub fn as_bytes(&self) -> &[u8] {
         self.writer.get_ref()
     }
-
-    /// Returns the number of lines.
-    pub fn lines(&self) -> u64 {
-        self.writer.lines()
-    }
 }

@@ -37,11 +37,6 @@ impl<W: Write> Writer<W> {
         }
     }
 
-    /// Returns the number of lines written.
-    pub fn lines(&self) -> u64 {
-        self.index
-    }
-
     /// Records that a process begins an operation.
     pub fn invoke(&mut self, time_ns: u64, process: u64, op: &Op) -> io::Result<()> {
         self.begin_operation(process, op, EventType::Invoke);

@@ -219,7 +219,12 @@ async fn strangers_are_refused_with_the_cause() {
     let foreign = make_certs(dir.path(), "foreign").await;
     // The cluster also trusts an authority that has signed a certificate for something else.
     let other = path_in(dir.path(), "other");
-    let files = CertFiles::with_names(vec!["printer".to_owned()], SystemTime::now()).unwrap();
+    let files = CertFiles::with_names(
+        vec!["printer".to_owned()],
+        SystemTime::now(),
+        CertFiles::DEFAULT_DAYS,
+    )
+    .unwrap();
     files.write(other.as_ref()).unwrap();
     let both = format!("{}\n{}\n", read(&certs, "ca.pem"), read(&other, "ca.pem"));
     fs::write(Path::new(&certs).join("ca.pem"), both).unwrap();
@@ -272,7 +277,12 @@ async fn secrets_are_private_and_bad_certificates_stop_a_replica_at_once() {
     assert_eq!(read(&certs, "token"), token);
 
     let long_ago = SystemTime::now() - Duration::from_secs(20 * 365 * 24 * 3600);
-    let files = CertFiles::with_names(vec!["replica.telegraft".to_owned()], long_ago).unwrap();
+    let files = CertFiles::with_names(
+        vec!["replica.telegraft".to_owned()],
+        long_ago,
+        CertFiles::DEFAULT_DAYS,
+    )
+    .unwrap();
     let expired = path_in(dir.path(), "expired");
     files.write(expired.as_ref()).unwrap();
     let ended = run(&["cluster", "--certs", &expired]).await;

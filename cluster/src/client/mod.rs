@@ -85,7 +85,7 @@ impl ReplicaClient {
 
     /// Returns the body of the answer to `path`, which begins with a slash. Any status but 2xx is an error.
     pub async fn get(&self, url: &str, path: &str) -> Result<Bytes, AskError> {
-        Ok(self.ask(Method::GET, url, path, None).await?.1)
+        self.send(Method::GET, url, path, None).await
     }
 
     /// Returns the replica's status.
@@ -110,7 +110,8 @@ impl ReplicaClient {
         let mut readings = Vec::new();
         for _ in 0..CLOCK_READINGS {
             let asked = now_s();
-            let (headers, _) = self.ask(Method::GET, url, "/v1/status", None).await?;
+            let asking = self.ask(Method::GET, url, "/v1/status", HeaderMap::new(), None);
+            let (headers, _) = asking.await?;
             let answered = now_s();
             let theirs_us = headers
                 .get(TIME_HEADER)
@@ -155,7 +156,7 @@ impl ReplicaClient {
         wanted: &MemberWanted,
     ) -> Result<(), AskError> {
         let (path, body) = (format!("/v1/members/{id}"), to_json(wanted));
-        let answer = self.ask(Method::PUT, url, &path, Some(body)).await;
+        let answer = self.send(Method::PUT, url, &path, Some(body)).await;
         answer.map(drop)
     }
 
@@ -169,23 +170,21 @@ impl ReplicaClient {
         let (path, body) = (format!("/v1/members/{id}"), to_json(wanted));
         let mut headers = HeaderMap::new();
         headers.insert(NEW_MEMBER_HEADER, HeaderValue::from_static("true"));
-        let answer = self
-            .ask_with_headers(Method::PUT, url, &path, headers, Some(body))
-            .await;
+        let answer = self.ask(Method::PUT, url, &path, headers, Some(body)).await;
         answer.map(drop)
     }
 
     /// Removes a member.
     pub async fn remove_member(&self, url: &str, id: NodeId) -> Result<(), AskError> {
         let path = format!("/v1/members/{id}");
-        self.ask(Method::DELETE, url, &path, None).await.map(drop)
+        self.send(Method::DELETE, url, &path, None).await.map(drop)
     }
 
     /// Lets a voter lead.
     pub async fn transfer_leadership(&self, url: &str, id: NodeId) -> Result<(), AskError> {
         let body = to_json(&NewLeader { id });
-        let answer = self.ask(Method::POST, url, "/v1/leader", Some(body)).await;
-        answer.map(drop)
+        let sending = self.send(Method::POST, url, "/v1/leader", Some(body));
+        sending.await.map(drop)
     }
 
     /// Sends any request, and returns the body of its answer.
@@ -196,7 +195,7 @@ impl ReplicaClient {
         path: &str,
         json: Option<Vec<u8>>,
     ) -> Result<Bytes, AskError> {
-        let (_, body) = self.ask(method, url, path, json).await?;
+        let (_, body) = self.ask(method, url, path, HeaderMap::new(), json).await?;
         Ok(body)
     }
 
@@ -206,17 +205,6 @@ impl ReplicaClient {
     }
 
     async fn ask(
-        &self,
-        method: Method,
-        url: &str,
-        path: &str,
-        json: Option<Vec<u8>>,
-    ) -> Result<(HeaderMap, Bytes), AskError> {
-        self.ask_with_headers(method, url, path, HeaderMap::new(), json)
-            .await
-    }
-
-    async fn ask_with_headers(
         &self,
         method: Method,
         url: &str,

@@ -43,16 +43,6 @@ pub struct Space {
     pub free_bytes: u64,
 }
 
-impl Space {
-    /// Describes a file system of `total_bytes`, of which `free_bytes` are free.
-    pub fn new(total_bytes: u64, free_bytes: u64) -> Self {
-        Space {
-            total_bytes,
-            free_bytes,
-        }
-    }
-}
-
 /// An open file.
 pub trait DiskFile: Debug + Send + Sync {
     /// Returns the file's length, in bytes.

@@ -112,7 +112,10 @@ impl Disk for FsDisk {
             available
         };
         // A file system without a limit reports no blocks.
-        (found.f_blocks > 0).then(|| Space::new(total, free))
+        (found.f_blocks > 0).then_some(Space {
+            total_bytes: total,
+            free_bytes: free,
+        })
     }
 }
 

@@ -46,22 +46,12 @@ impl RequestHeaders {
                     false
                 }
                 NEW_MEMBER_HEADER => {
-                    if value != "true" {
-                        return Err(Failure::bad_request(format!(
-                            "{NEW_MEMBER_HEADER} is {}: it takes `true` only",
-                            quote(&String::from_utf8_lossy(value.as_bytes()))
-                        )));
-                    }
+                    check_value(NEW_MEMBER_HEADER, value, "true")?;
                     headers.new_member = true;
                     false
                 }
                 FORWARD_HEADER => {
-                    if value != "never" {
-                        return Err(Failure::bad_request(format!(
-                            "{FORWARD_HEADER} is {}: it takes `never` only",
-                            quote(&String::from_utf8_lossy(value.as_bytes()))
-                        )));
-                    }
+                    check_value(FORWARD_HEADER, value, "never")?;
                     headers.never_forward = true;
                     false
                 }
@@ -133,6 +123,17 @@ pub(super) fn session_key(what: &str, text: &str) -> Result<SessionKey, Failure>
                 quote(text)
             ))
         })
+}
+
+/// Checks a header that has only one valid value.
+fn check_value(name: &str, value: &HeaderValue, valid: &str) -> Result<(), Failure> {
+    if value == valid {
+        return Ok(());
+    }
+    let given = quote(&String::from_utf8_lossy(value.as_bytes()));
+    Err(Failure::bad_request(format!(
+        "{name} is {given}: it takes `{valid}` only"
+    )))
 }
 
 fn milliseconds(value: &HeaderValue) -> Result<Duration, Failure> {

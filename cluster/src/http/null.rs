@@ -38,7 +38,7 @@ const SHARDS: usize = 64;
 static TEXT: [u8; MAX_MESSAGE_BYTES] = [b'x'; MAX_MESSAGE_BYTES];
 
 /// The null system.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Null {
     url: String,
     sessions: AtomicU64,
@@ -125,12 +125,7 @@ impl Null {
     pub fn new(url: impl Into<String>) -> Self {
         Null {
             url: url.into(),
-            sessions: AtomicU64::new(0),
-            users: AtomicU64::new(0),
-            rooms: AtomicU64::new(0),
-            index: AtomicU64::new(0),
-            known_rooms: Table::default(),
-            known_users: Table::default(),
+            ..Null::default()
         }
     }
 
@@ -359,7 +354,6 @@ impl Backend for Null {
                 voter: true,
                 url: Some(self.url.clone()),
             }],
-            peers: Vec::new(),
             digest: Digest::default().to_string(),
             ..NodeStatus::default()
         })

@@ -118,18 +118,14 @@ impl CertFiles {
             .map(String::from)
             .to_vec();
         names.extend_from_slice(hosts);
-        Self::make(names, SystemTime::now(), days)
+        Self::with_names(names, SystemTime::now(), days)
     }
 
-    /// Like [`generate`](Self::generate), for exactly these `names`, and as if it were this `time`.
+    /// Like [`generate_for_days`](Self::generate_for_days), for exactly these `names`, and as if it were this `time`.
     ///
     /// # Errors
     /// As for [`generate`](Self::generate).
-    pub fn with_names(names: Vec<String>, time: SystemTime) -> Result<Self, CertsError> {
-        Self::make(names, time, Self::DEFAULT_DAYS)
-    }
-
-    fn make(names: Vec<String>, time: SystemTime, days: u16) -> Result<Self, CertsError> {
+    pub fn with_names(names: Vec<String>, time: SystemTime, days: u16) -> Result<Self, CertsError> {
         let now =
             rcgen::date_time_ymd(1970, 1, 1) + time.duration_since(UNIX_EPOCH).unwrap_or_default();
         let params = |names, subject: &str| {

@@ -29,7 +29,7 @@ use telegraft_cluster::http::{
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::{self, Advertise, Mailbox, Node, Settings};
 use telegraft_cluster::raft::{Configuration, NodeId};
-use telegraft_cluster::testbed::sim::{LinkFaults, SimClock, SimDisk, SimNetwork, SimNode};
+use telegraft_cluster::testbed::sim::{LinkFaults, SimDisk, SimNetwork, SimNode};
 use telegraft_cluster::time::Time;
 
 const DEADLINE: Duration = Duration::from_secs(5);
@@ -105,7 +105,7 @@ impl Cluster {
         let process = SimNode::new(seed, Time::ZERO);
         process.set_write_latency(latency);
         let env = Env {
-            clock: Arc::new(SimClock::new(Time::from_millis(1_000_000 * id))),
+            clock: SimNode::new(0, Time::from_millis(1_000_000 * id)).clock(),
             disk: Arc::clone(&self.disks[&id]) as _,
             transport: Arc::new(self.network.transport(id)),
             spawner: self.read_times.spawner(id, &process),

@@ -20,7 +20,6 @@ use telegraft_cluster::local::{LocalCluster, LocalError};
 use telegraft_cluster::say;
 use telegraft_cluster::tls::ClientCerts;
 use tokio::sync::{mpsc, watch};
-use tokio::task::JoinSet;
 use tokio::time::sleep;
 pub(super) use view::View;
 use view::{ProcessState, ReplicaView};
@@ -128,15 +127,11 @@ impl<'a> Supervisor<'a> {
     /// Asks the running replicas for their status, and returns the responses in the order of their
     /// ids.
     async fn fetch_statuses(&self) -> Vec<NodeStatus> {
-        let mut requests = JoinSet::new();
-        for replica in self.cluster.replicas() {
-            if self.process_state(replica.id) == ProcessState::Running {
-                let client = self.client.clone();
-                requests.spawn(async move { client.status(&replica.url).await });
-            }
-        }
-        let mut statuses: Vec<NodeStatus> =
-            requests.join_all().await.into_iter().flatten().collect();
+        let mut replicas = self.cluster.replicas();
+        replicas.retain(|replica| self.process_state(replica.id) == ProcessState::Running);
+        let urls: Vec<String> = replicas.into_iter().map(|replica| replica.url).collect();
+        let answers = self.client.statuses(&urls).await;
+        let mut statuses: Vec<NodeStatus> = answers.into_iter().flatten().collect();
         statuses.sort_by_key(|status| status.id);
         statuses
     }

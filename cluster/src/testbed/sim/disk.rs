@@ -315,7 +315,10 @@ impl Disk for SimDisk {
     fn space(&self, _path: &Path) -> Option<Space> {
         let state = self.state();
         let capacity = state.capacity?;
-        Some(Space::new(capacity, capacity.saturating_sub(state.used())))
+        Some(Space {
+            total_bytes: capacity,
+            free_bytes: capacity.saturating_sub(state.used()),
+        })
     }
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {

@@ -20,6 +20,6 @@ mod trace;
 pub use disk::{CrashState, CrashStates, DiskCounts, SimDisk};
 pub use faults::{Cut, LinkFaults};
 pub use network::{NetworkCounts, SimNetwork};
-pub use node::{SimClock, SimNode};
+pub use node::SimNode;
 pub use spawner::SimSpawner;
 pub use stream::{SimListener, SimStream, SimTransport};

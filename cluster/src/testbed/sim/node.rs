@@ -109,7 +109,7 @@ impl SimNode {
 
     /// The machine's clocks.
     pub fn clock(&self) -> Arc<dyn Clock> {
-        Arc::new(SimClock(self.clone()))
+        Arc::new(self.clone())
     }
 
     /// Stops the process as SIGSTOP does: none of its tasks is polled. Time continues, and data
@@ -272,8 +272,17 @@ impl SimNode {
         }
     }
 
+    /// The time on the monotonic clock. Unlike the process's own readings, this never begins a
+    /// stop.
+    pub fn shows(&self) -> Time {
+        let state = self.lock();
+        state.reading(state.moment())
+    }
+}
+
+impl Clock for SimNode {
     /// Reads the monotonic clock. A planned stop begins here.
-    fn read_clock(&self) -> Time {
+    fn now(&self) -> Time {
         let mut state = self.lock();
         if let Some((reads, length)) = state.stop {
             state.stop = (reads > 1).then(|| (reads - 1, length));
@@ -290,40 +299,12 @@ impl SimNode {
         state.reading(state.moment())
     }
 
-    /// The time on the monotonic clock. Unlike the process's own readings, this never begins a
-    /// stop.
-    pub fn shows(&self) -> Time {
-        let state = self.lock();
-        state.reading(state.moment())
-    }
-
-    fn read_wall_clock(&self) -> u64 {
+    fn wall_ms(&self) -> u64 {
         let state = self.lock();
         let since = state.reading(state.moment()).since(state.origin);
         let elapsed = u64::try_from(since.as_millis()).unwrap_or(u64::MAX);
         WALL_MS
             .saturating_add(elapsed)
             .saturating_add_signed(state.wall_step_ms)
-    }
-}
-
-/// The clocks of a simulated machine.
-#[derive(Clone, Debug)]
-pub struct SimClock(SimNode);
-
-impl SimClock {
-    /// Creates the clocks of a separate machine, whose monotonic clock shows `origin` now.
-    pub fn new(origin: Time) -> Self {
-        SimClock(SimNode::new(0, origin))
-    }
-}
-
-impl Clock for SimClock {
-    fn now(&self) -> Time {
-        self.0.read_clock()
-    }
-
-    fn wall_ms(&self) -> u64 {
-        self.0.read_wall_clock()
     }
 }

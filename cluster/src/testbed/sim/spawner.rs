@@ -2,14 +2,12 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio::task::JoinHandle;
 
 use super::gate::Gate;
 use super::node::SimNode;
 use crate::env::{BlockingActor, BlockingWork, BoxFuture, Spawner};
-use crate::time::Time;
 
 /// Runs all tasks of one process on the simulator's thread, so that they can be stopped and ended
 /// together.
@@ -20,20 +18,6 @@ impl SimNode {
     /// The spawner that starts the process's actors.
     pub fn spawner(&self) -> Arc<SimSpawner> {
         Arc::new(SimSpawner(self.clone()))
-    }
-}
-
-impl SimSpawner {
-    /// Creates a separate process. Its writes to the log take a time between the two latencies.
-    pub fn new(seed: u64, write_latency: (Duration, Duration)) -> Self {
-        let node = SimNode::new(seed, Time::ZERO);
-        node.set_write_latency(write_latency);
-        SimSpawner(node)
-    }
-
-    /// Ends the process between two polls.
-    pub fn crash(&self) {
-        self.0.crash();
     }
 }
 
