@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -154,13 +154,14 @@ impl Server {
     }
 
     /// Serves a simulated connection, which no sweep closes.
+    #[cfg(feature = "simulation")]
     pub(super) fn take_simulated(self: &Arc<Self>, stream: Box<dyn Stream>) {
         let number = self
             .handler
             .counters
             .accepted
             .fetch_add(1, Ordering::Relaxed);
-        let local = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+        let local = SocketAddr::from(([127, 0, 0, 1], 0));
         let connection = Connection::new(self, Arc::new(Phase::new(0)), number, local);
         tokio::spawn(connection.serve(stream));
     }
@@ -252,7 +253,7 @@ impl Server {
     /// Closes all connections: idle ones at once, others after their answer, and the rest at the
     /// deadline. WebSockets close themselves.
     async fn drain(&self, clock: &mut Clock) {
-        self.handler.draining.begin();
+        self.handler.draining.set(()).expect("a server stops once");
         let deadline = Instant::now() + self.handler.options.drain_timeout;
         loop {
             self.sweep(clock, false);
