@@ -33,7 +33,8 @@ drift. Settings of one suite (--by) are compared in paired, interleaved trials.
 Exit codes:
   0  compared, whatever the result
   1  failed, or there was nothing to compare; with --fail-on-regression also
-     if something could not be tested, or machine drift confounds the result
+     if too few trials, missing runs, noise or machine drift could hide a
+     regression. A write outage that cannot be tested does not fail the check
   2  invalid arguments
   4  --fail-on-regression found a regression
 

@@ -33,8 +33,10 @@ const APPEARANCE: &str = "Appearance";
 
 /// Draw a plot with your choice of axes and series, as SVG, PDF or PNG.
 ///
-/// Error bars are the report's 95 % confidence intervals. Different configurations are never averaged: any other setting that
-/// varies adds series.
+/// Values and error bars (95 % confidence intervals) are those of `telegraft table`.
+///
+/// Only trials of one configuration are averaged: any other setting that varies adds series. In your own CSV files, --columns
+/// label=NAME makes a column a setting.
 #[derive(Debug, clap::Args)]
 #[command(after_help = SETTINGS_HELP, after_long_help = format!("{SETTINGS_HELP}\n\n{EXAMPLES}"))]
 pub(crate) struct Args {

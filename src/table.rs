@@ -41,8 +41,11 @@ const FORMAT_ADVICE: &str = "choose text, csv, markdown, latex or json";
 
 /// Make a table with your choice of rows, columns and metrics.
 ///
-/// Values and confidence intervals are those of the report. Different configurations are never averaged: any other setting that
-/// varies adds rows.
+/// Values and confidence intervals are computed as in the report. But throughput and error rate also include runs that are
+/// invalid only for their errors, with a mark.
+///
+/// Only trials of one configuration are averaged: any other setting that varies adds rows. In your own CSV files, --columns
+/// label=NAME makes a column a setting.
 #[derive(Debug, clap::Args)]
 #[command(after_help = SETTINGS_HELP, after_long_help = format!("{SETTINGS_HELP}\n\n{EXAMPLES}"))]
 pub(crate) struct Args {
