@@ -30,17 +30,14 @@ pub(crate) fn peaks<'g>(groups: &'g [Group<'g>]) -> Vec<Peak<'g>> {
     let sets = grouped_by(clusters, |group| {
         (&group.config().workload, &group.config().system)
     });
-    sets.iter().filter_map(|set| highest_peak(set)).collect()
-}
-
-fn highest_peak<'g>(groups: &[&'g Group<'g>]) -> Option<Peak<'g>> {
-    groups
-        .iter()
-        .filter_map(|&group| {
+    let peak = |set: Vec<&'g Group<'g>>| {
+        let measured = set.into_iter().filter_map(|group| {
             let throughput = group.throughput(ALL)?;
             Some(Peak { group, throughput })
-        })
-        .max_by(|a, b| a.throughput.value.total_cmp(&b.throughput.value))
+        });
+        measured.max_by(|a, b| a.throughput.value.total_cmp(&b.throughput.value))
+    };
+    sets.into_iter().filter_map(peak).collect()
 }
 
 /// Where a curve of rising rates saturates.
@@ -149,16 +146,10 @@ impl<'g> Step<'g> {
         })
     }
 
-    /// Returns the step with a confidence interval that is corrected for this many `tests`.
-    fn corrected(
-        from: &'g Group<'g>,
-        to: &'g Group<'g>,
-        metric: Metric,
-        tests: usize,
-    ) -> Option<Self> {
-        let mut step = Step::new(from, to, metric)?;
-        step.difference = step.difference.corrected_for(tests);
-        Some(step)
+    /// Widens the confidence interval to correct for this many `tests`.
+    fn corrected_for(mut self, tests: usize) -> Self {
+        self.difference = self.difference.corrected_for(tests);
+        self
     }
 
     /// Returns the factor, 1 or more, by which the step's ratio differs from `ratio`.
@@ -268,19 +259,6 @@ fn farthest<'g>(steps: &[Step<'g>], ratio: f64) -> Option<Step<'g>> {
         .max_by(|a, b| a.distance(ratio).total_cmp(&b.distance(ratio)))
 }
 
-/// Returns the point of `curve` at which `setting` has the same value as in `reference`.
-fn matching_point<'g>(
-    curve: &[&'g Group<'g>],
-    setting: Setting,
-    reference: &Group<'_>,
-) -> Option<&'g Group<'g>> {
-    let value = setting.of(reference.config());
-    curve
-        .iter()
-        .copied()
-        .find(|group| setting.of(group.config()) == value)
-}
-
 /// Picks the largest of the `steps`. All confidence intervals are corrected for this many `tests`.
 fn effect<'g>(
     setting: Setting,
@@ -292,19 +270,20 @@ fn effect<'g>(
     if tests == 1 && steps.iter().any(|step| step.difference.is_significant()) {
         steps.retain(|step| !step.difference.is_insignificant());
     }
-    let Step { from, to, .. } = farthest(&steps, 1.0)?;
-    let largest = Step::corrected(from, to, metric, tests)?;
+    let largest = farthest(&steps, 1.0)?.corrected_for(tests);
 
-    let parallel: Vec<Step<'g>> = curves
-        .iter()
-        .filter_map(|curve| {
-            let from = matching_point(curve, setting, from)?;
-            let to = matching_point(curve, setting, to)?;
-            Step::corrected(from, to, metric, tests)
-        })
-        .collect();
+    let parallel_step = |curve: &Vec<&'g Group<'g>>| {
+        let [from, to] = [largest.from, largest.to].map(|end| {
+            let value = setting.of(end.config());
+            curve
+                .iter()
+                .find(|point| setting.of(point.config()) == value)
+        });
+        Some(Step::new(from?, to?, metric)?.corrected_for(tests))
+    };
+    let parallel: Vec<Step<'g>> = curves.iter().filter_map(parallel_step).collect();
     let mut others = parallel.clone();
-    others.retain(|other| other.from != from);
+    others.retain(|other| other.from != largest.from);
     let smallest = farthest(&others, largest.difference.ratio.value).unwrap_or(largest);
     let ratio_of_ratios = largest.difference.mean.divided_by(smallest.difference.mean);
     let interaction_tests = pair_count(parallel.len()).max(1);

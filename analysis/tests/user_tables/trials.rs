@@ -375,7 +375,9 @@ fn a_value_has_the_digits_of_its_interval() {
 fn a_report_begins_with_its_finding_after_the_warnings() {
     let dir = tempfile::tempdir().unwrap();
     for (lines, numbers) in [
-        ("nodes,tps 3,1000 5,750", ["3", "5", "25"]),
+        ("nodes,tps 3,1000 5,750", ["3", "5", "(−25"]),
+        ("nodes,tps 3,1000 5,750", ["1,000", "750", "ops/s"]),
+        ("nodes,p99_us 3,200 5,900", ["0.200", "0.900", "ms"]),
         ("run,tps,p99_ms 1,900,7 2,700,7", ["800", "p99", "7.00"]),
         // Failed operations can look fast, so they get no effect.
         ("way,tps,errors a,400,0 b,900,55", ["400", "⚠", "900"]),
@@ -386,6 +388,26 @@ fn a_report_begins_with_its_finding_after_the_warnings() {
         let first = texts.find(|text| !text.starts_with('⚠')).unwrap();
         let words: Vec<&str> = first.split(' ').collect();
         assert!(numbers.iter().all(|word| words.contains(word)), "{first}");
+    }
+}
+
+#[test]
+fn the_finding_has_the_values_of_the_tables_and_no_sentence_only_refers_to_them() {
+    let dir = tempfile::tempdir().unwrap();
+    let lines = "nodes,run,tps 3,1,790 3,2,800 3,3,810 5,1,390 5,2,400 5,3,410";
+    let report = report(&[write(dir.path(), lines)]);
+    assert_eq!(column(summary(&report), "ops_per_s"), "800 400");
+    assert_eq!(report["tables"]["effects"]["rows"][0]["ratio"], 0.5);
+    let sentences = report["findings"]["findings"].as_array().unwrap();
+    let finding = sentences[0].as_str().unwrap();
+    for value in ["800", "400", "−50 %", "95 % CI"] {
+        assert!(finding.contains(value), "{finding}");
+    }
+    for sentence in sentences {
+        assert!(
+            sentence.to_string().contains(char::is_numeric),
+            "{sentence}"
+        );
     }
 }
 

@@ -14,6 +14,7 @@ use crate::lists::{grouped_by, join_non_empty};
 use crate::report::document::text::one_line;
 use crate::report::document::{Doubt, Note, RowFacts, Text};
 use crate::report::wording::description::{Description, Scope};
+use crate::report::wording::effects::change::parenthesized;
 use crate::stats::Estimate;
 
 /// The index of a row: one configuration, with all its trials.
@@ -334,6 +335,11 @@ pub(crate) fn same_name(one: &str, other: &str) -> bool {
             .replace(['_', ' '], "-")
     };
     normalize(one) == normalize(other)
+}
+
+/// For example `p99 (ms)`. The unit may be empty.
+pub(crate) fn with_unit(header: &str, unit: &str) -> String {
+    header.to_owned() + &parenthesized(&[unit])
 }
 
 /// Drops the characters that would end a name on the command line.

@@ -225,7 +225,6 @@ pub(super) fn build(
             output: OutputKind::Table,
             facts: selection.shown(&selection.rows, &[], &shown).rows,
             shown_by_row: shown_by_line.enumerate().collect(),
-            rows: vec![Vec::new(); lines.len()],
             ..Table::new(latex_name(&layout.name), caption.trim_start(), &[])
         },
         selection,
@@ -317,14 +316,20 @@ fn flagged_cell(value: Cell, flags: &[Flag]) -> Cell {
     }
 }
 
-impl Builder<'_> {
-    fn push(&mut self, column: Column, cells: impl IntoIterator<Item = Cell>) {
-        self.table.columns.push(column);
-        for (line, cell) in self.table.rows.iter_mut().zip(cells) {
-            line.push(cell);
+impl Table {
+    /// Adds a column with a cell for each row. The first column creates the rows.
+    pub(crate) fn append_column(&mut self, column: Column, cells: impl IntoIterator<Item = Cell>) {
+        for (at, cell) in cells.into_iter().enumerate() {
+            if self.columns.is_empty() {
+                self.rows.push(Vec::new());
+            }
+            self.rows[at].push(cell);
         }
+        self.columns.push(column);
     }
+}
 
+impl Builder<'_> {
     fn add_setting(&mut self, dimension: &Dimension, lines: &[Vec<Row>]) {
         let rows = || lines.iter().map(|line| line[0]);
         let label = |row: Row| dimension.levels[row].as_ref()?.label.clone();
@@ -349,7 +354,7 @@ impl Builder<'_> {
         column.labels = labels
             .filter_map(|(row, cell)| Some((cell.shown(), label(row)?)))
             .collect();
-        self.push(column, cells);
+        self.table.append_column(column, cells);
     }
 
     /// Whether a setting's cell is formatted as a number. A user's label such as 2024 or 0.50 stays
@@ -447,8 +452,8 @@ impl Builder<'_> {
         }
         let interval_key = key_with(&column.key, "95");
         column.metric = metric.run_metric;
-        self.push(column, values);
-        self.push(
+        self.table.append_column(column, values);
+        self.table.append_column(
             Column::owned_confidence_interval(interval_key, ""),
             intervals,
         );
@@ -461,7 +466,8 @@ impl Builder<'_> {
             .map(|flags| Cell::text(flags.join("; ")))
             .collect();
         if self.is_machine_readable() {
-            self.push(Column::text("flags", "flags"), flags);
+            self.table
+                .append_column(Column::text("flags", "flags"), flags);
         }
         self.selection
             .renames

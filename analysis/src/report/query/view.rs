@@ -105,6 +105,14 @@ impl<'a> View<'a> {
         command::table(&self.inputs, &self.query, layout)
     }
 
+    /// Returns the command for a table of these metrics.
+    pub(crate) fn metrics_command(&self, metrics: Vec<String>) -> String {
+        self.table_command(&TableLayout {
+            metrics,
+            ..TableLayout::default()
+        })
+    }
+
     pub(crate) fn table(&self, layout: &TableLayout) -> Result<Table, QueryError> {
         Ok(Table {
             command: self.table_command(layout),

@@ -1,7 +1,5 @@
 //! The first table of a request log: a row for each configuration, whatever its outcomes.
 
-use std::iter::zip;
-
 use telegraft_formats::run_table::{self, Aggregate, Basis, Meaning, Requests, RunTable};
 
 use super::dataset::{ERRORS_PERCENT, OPS_PER_S, REQUESTS};
@@ -10,7 +8,6 @@ use super::request_notes::TIME_ADVICE;
 use super::tables::{setting_cell, setting_column};
 use super::{marks, notes, throughput_notes};
 use crate::lists::{join_non_empty, text_if};
-use crate::report::document::text::one_line;
 use crate::report::document::{Cell, Column, Doubt, Table, TableId, Text};
 use crate::report::wording::units::Units;
 use crate::stats::Estimate;
@@ -25,16 +22,10 @@ const STATISTICS: [Meaning; 4] = [Meaning::Mean, Meaning::P50, Meaning::P90, Mea
 pub(super) fn table(log: &RunTable, units: Units) -> Option<Table> {
     let requests = log.requests.as_ref()?;
     let aggregates = requests.aggregates.as_ref()?;
-    let mut table = Table {
-        conditions: notes::conditions(log),
-        rows: vec![Vec::new(); aggregates.len()],
-        ..Table::new(TableId::Aggregate, caption(requests, aggregates), &[])
-    };
+    let mut table = Table::new(TableId::Aggregate, caption(requests, aggregates), &[]);
+    table.conditions = notes::conditions(log);
     let mut add = |column: Column, cell: &dyn Fn(&Aggregate) -> Cell| {
-        table.columns.push(column);
-        for (row, aggregate) in zip(&mut table.rows, aggregates) {
-            row.push(cell(aggregate));
-        }
+        table.append_column(column, aggregates.iter().map(cell));
     };
     let mut settings: Vec<_> = log.columns.iter().enumerate().collect();
     settings.retain(|(_, setting)| setting.splits_all_outcomes());
@@ -84,20 +75,14 @@ fn throughput_cell(log: &RunTable, aggregate: &Aggregate) -> Cell {
     let Some(throughput) = &aggregate.throughput else {
         return Cell::Unknown;
     };
-    let doubts = throughput_notes::distortions(throughput).map(|distortion| Doubt {
-        distortion,
-        subject: one_line(&throughput_notes::aggregate_name(log, aggregate)),
-    });
-    Cell::number(throughput.value()).with_doubts(doubts.collect())
+    let name = throughput_notes::aggregate_name(log, aggregate);
+    let doubts = marks::named(throughput_notes::distortions(throughput), &name);
+    Cell::number(throughput.value()).with_doubts(doubts)
 }
 
 pub(super) fn latency_doubts(log: &RunTable, aggregate: &Aggregate) -> Vec<Doubt> {
-    let flaws = marks::flaws(log, &aggregate.rows).into_iter();
-    let doubts = flaws.map(|distortion| Doubt {
-        distortion,
-        subject: one_line(&throughput_notes::aggregate_name(log, aggregate)),
-    });
-    doubts.collect()
+    let name = throughput_notes::aggregate_name(log, aggregate);
+    marks::named(marks::flaws(log, &aggregate.rows), &name)
 }
 
 fn statistics(log: &RunTable) -> Vec<&run_table::Column> {

@@ -5,7 +5,7 @@ use std::iter::zip;
 
 use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
 
-use super::figures::{columns, varied};
+use super::figures::{columns, texts, varied};
 use crate::lists::grouped_by;
 
 /// The rows of each configuration that differs from the others only along one axis, in the order of
@@ -52,13 +52,10 @@ fn determines(one: &Column, other: &Column) -> bool {
 pub(super) fn axes(table: &RunTable) -> Vec<Axis<'_>> {
     let varied = varied(table);
     let mut axes: Vec<Axis<'_>> = Vec::new();
-    for setting in varied
-        .iter()
-        .filter(|column| column.basis != Basis::Dependent)
-    {
+    for setting in &varied {
         let mut confounded = axes.iter().flat_map(|axis| &axis.confounded);
         let is_confounded = confounded.any(|other| other.name == setting.name);
-        if !is_confounded {
+        if setting.basis != Basis::Dependent && !is_confounded {
             axes.push(axis(table, setting, &varied));
         }
     }
@@ -75,11 +72,7 @@ fn axis<'t>(table: &'t RunTable, setting: &'t Column, varied: &[&'t Column]) -> 
     let mut confounded = Vec::new();
     let mut changing = vec![setting];
     let mut others = Vec::new();
-    for other in varied
-        .iter()
-        .copied()
-        .filter(|column| column.name != setting.name)
-    {
+    for &other in varied.iter().filter(|other| other.name != setting.name) {
         let is_determined = determines(setting, other);
         if is_determined && determines(other, setting) {
             confounded.push(other);
@@ -98,12 +91,7 @@ fn axis<'t>(table: &'t RunTable, setting: &'t Column, varied: &[&'t Column]) -> 
     let mut ordered = grouped_by(ordered, |rows| &setting.texts[rows[0]]).concat();
     let ranks = setting.ranks();
     ordered.sort_by(|one, other| ranks[one[0]].total_cmp(&ranks[other[0]]));
-    let curves = grouped_by(ordered, |rows| {
-        others
-            .iter()
-            .map(|column| &column.texts[rows[0]])
-            .collect::<Vec<_>>()
-    });
+    let curves = grouped_by(ordered, |rows| texts(&others, rows[0]));
     // Labels are numbered in the order of the file, after the other settings.
     let mut numbered = columns(table, Meaning::is_setting);
     numbered.retain(|column| column.varies() && column.basis != Basis::Dependent);

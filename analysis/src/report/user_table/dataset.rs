@@ -1,11 +1,12 @@
 //! A user's table as the input of `telegraft table` and `telegraft plot`.
 
 use telegraft_formats::results::{Percentile, SettingValue};
-use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
+use telegraft_formats::run_table::{Basis, Column, Meaning, Requests, RunTable};
 
+use super::aggregate::without_interval;
 use super::figures::{
     Measure, MetricNames, columns, latency_names, measures, other_measures, outcome_measures,
-    phrase, plain_units, setting_name,
+    phrase, plain_units, setting_name, texts,
 };
 use super::{marks, notes, request_notes, throughput_notes};
 use crate::groups::distortion::Distortion;
@@ -30,10 +31,14 @@ pub(super) const WITHOUT_LATENCY: &str = "without_latency";
 pub(super) const ERRORS_PERCENT: &str = "errors_percent";
 pub(super) const OPS_PER_S: &str = "ops_per_s";
 
+/// Their names on the command line.
+const ERROR_RATE: &str = "error-rate";
+const THROUGHPUT: &str = "throughput";
+
 const MAXIMUM: Percentile = Percentile::per_mille(1000);
 
 pub(crate) struct UserDataset<'t> {
-    table: &'t RunTable,
+    pub(super) table: &'t RunTable,
     measures: Vec<(MetricInfo, Measure<'t>)>,
     /// The reasons to mark each row.
     marks: Vec<Vec<Distortion>>,
@@ -67,10 +72,8 @@ impl<'t> UserDataset<'t> {
     }
 
     fn measure(&self, metric: &MetricInfo) -> Option<&Measure<'t>> {
-        let (_, measure) = self
-            .measures
-            .iter()
-            .find(|(info, _)| info.key == metric.key)?;
+        let mut all = self.measures.iter();
+        let (_, measure) = all.find(|(info, _)| info.key == metric.key)?;
         Some(measure)
     }
 
@@ -208,35 +211,23 @@ fn measure_info(measure: &Measure<'_>) -> MetricInfo {
     }
 }
 
-fn has_outcome_rows(table: &RunTable) -> bool {
+/// Returns the metrics that a log has besides its latencies.
+fn log_metrics(table: &RunTable, log: &Requests) -> Vec<MetricInfo> {
+    let count = |name| metric_info(name, name, plain_units(""), MetricKind::Count);
+    let mut metrics = vec![count(REQUESTS), count(WITHOUT_LATENCY)];
     let mut columns = table.columns.iter();
-    columns.any(|column| column.basis == Basis::Outcome)
-}
-
-fn throughput_info(table: &RunTable) -> MetricInfo {
-    let scope = text_if(has_outcome_rows(table), " of all successes");
-    MetricInfo {
-        header: format!("throughput{scope}"),
-        ..metric_info(
-            "throughput",
-            OPS_PER_S,
-            plain_units("ops/s"),
-            MetricKind::Other,
-        )
+    let has_outcome_rows = columns.any(|column| column.basis == Basis::Outcome);
+    let rate = |name: &str, key, unit, scope| MetricInfo {
+        header: name.replace('-', " ") + &text_if(has_outcome_rows, scope),
+        ..metric_info(name, key, plain_units(unit), MetricKind::Other)
+    };
+    if log.rows.iter().any(|row| row.error_percent.is_some()) {
+        metrics.push(rate(ERROR_RATE, ERRORS_PERCENT, "%", " over all outcomes"));
     }
-}
-
-fn error_rate_info(table: &RunTable) -> MetricInfo {
-    let scope = text_if(has_outcome_rows(table), " over all outcomes");
-    MetricInfo {
-        header: format!("error rate{scope}"),
-        ..metric_info(
-            "error-rate",
-            ERRORS_PERCENT,
-            plain_units("%"),
-            MetricKind::Other,
-        )
+    if log.has_times() {
+        metrics.push(rate(THROUGHPUT, OPS_PER_S, "ops/s", " of all successes"));
     }
+    metrics
 }
 
 fn percentile_info(measure: &Measure<'_>, percentile: Percentile) -> MetricInfo {
@@ -268,16 +259,8 @@ impl Dataset for UserDataset<'_> {
             self.request_latencies()
                 .map(|measure| percentile_info(measure, MAXIMUM)),
         );
-        if let Some(requests) = &self.table.requests {
-            for name in [REQUESTS, WITHOUT_LATENCY] {
-                metrics.push(metric_info(name, name, plain_units(""), MetricKind::Count));
-            }
-            if requests.rows.iter().any(|row| row.error_percent.is_some()) {
-                metrics.push(error_rate_info(self.table));
-            }
-            if requests.has_times() {
-                metrics.push(throughput_info(self.table));
-            }
+        if let Some(log) = &self.table.requests {
+            metrics.extend(log_metrics(self.table, log));
         }
         metrics
     }
@@ -308,11 +291,7 @@ impl Dataset for UserDataset<'_> {
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
         let estimate = match self.measure(metric) {
             Some(measure) => measure.displayed_estimate(&self.table.configurations[row]),
-            None => self.request_log_value(row, metric).map(|value| Estimate {
-                value,
-                interval: None,
-                trials: 1,
-            }),
+            None => self.request_log_value(row, metric).map(without_interval),
         };
         Some(Reading {
             estimate,
@@ -341,11 +320,7 @@ impl Dataset for UserDataset<'_> {
         let mut settings = columns(self.table, Meaning::is_setting);
         settings.retain(|column| column.splits_all_outcomes());
         grouped_by(rows.to_vec(), |row| {
-            let first = self.table.configurations[*row][0];
-            settings
-                .iter()
-                .map(|column| &column.texts[first])
-                .collect::<Vec<_>>()
+            texts(&settings, self.table.configurations[*row][0])
         })
     }
 
@@ -374,10 +349,10 @@ impl Dataset for UserDataset<'_> {
         let requests = table.requests.as_ref()?;
         let unknown_outcome = request_notes::unknown_outcome_warning(table, requests);
         let mut advice = Vec::new();
-        if same_name(name, &throughput_info(table).name) {
+        if same_name(name, THROUGHPUT) {
             advice.extend(request_notes::missing_times_advice(table, requests).or(unknown_outcome));
             advice.extend(throughput_notes::obstacle_warnings(table, requests));
-        } else if same_name(name, &error_rate_info(table).name) {
+        } else if same_name(name, ERROR_RATE) {
             advice.extend(unknown_outcome.or_else(|| request_notes::no_failure_note(table)));
         }
         (!advice.is_empty()).then(|| join_non_empty(advice.iter().map(Text::terminal), " "))

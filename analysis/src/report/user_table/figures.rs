@@ -3,8 +3,8 @@
 use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
 
 use crate::number::{Number, mean};
-use crate::report::document::Cell;
 use crate::report::document::text::one_line;
+use crate::report::document::{self, Cell};
 use crate::report::query::View;
 use crate::report::wording::phrases::pluralize;
 use crate::report::wording::units::{MS, NS, US, Unit, Units};
@@ -31,13 +31,19 @@ pub(super) struct MetricNames {
 
 /// Returns the columns whose meaning `is_wanted`, in the order of a report.
 pub(super) fn columns(table: &RunTable, is_wanted: fn(Meaning) -> bool) -> Vec<&Column> {
-    let mut found: Vec<&Column> = table
-        .columns
-        .iter()
-        .filter(|column| is_wanted(column.meaning))
-        .collect();
+    let mut found: Vec<&Column> = table.columns.iter().collect();
+    found.retain(|column| is_wanted(column.meaning));
     found.sort_by_key(|column| column.meaning);
     found
+}
+
+pub(super) fn columns_at<'t>(table: &'t RunTable, positions: &[usize]) -> Vec<&'t Column> {
+    positions.iter().map(|at| &table.columns[*at]).collect()
+}
+
+/// Returns the cells that a row has in some columns.
+pub(super) fn texts<'t>(columns: &[&'t Column], row: usize) -> Vec<&'t str> {
+    columns.iter().map(|column| &*column.texts[row]).collect()
 }
 
 /// Returns the rate and latency columns that have a value. The first is the main metric.
@@ -151,12 +157,9 @@ impl Measure<'_> {
         view.metric_argument(&self.name, &self.units.key(&self.key_stem))
     }
 
-    /// Returns the name with the unit.
-    pub(super) fn axis(&self) -> String {
-        match self.units.symbol() {
-            "" => self.name.clone(),
-            unit => format!("{} ({unit})", self.name),
-        }
+    /// Returns the columns of the value and of its interval.
+    pub(super) fn columns(&self) -> Vec<document::Column> {
+        self.units.columns(&self.key_stem, &self.name, None)
     }
 
     /// Returns the mean of rates, and the geometric mean of latencies. A latency of 0 has no

@@ -2,20 +2,25 @@
 
 use std::iter::zip;
 
-use telegraft_formats::run_table::{Aggregate, Meaning, RunTable};
+use telegraft_formats::run_table::{Aggregate, Meaning};
 
 use super::aggregate::{latency_doubts, without_interval};
+use super::comparisons::are_failed_requests;
 use super::figures::{Measure, phrase, varied};
-use super::{marks, throughput_notes};
+use super::{UserContext, throughput_notes};
 use crate::lists::{capitalized, grouped_by, join_non_empty, text_if};
 use crate::report::document::text::one_line;
 use crate::report::document::{Cell, MARK};
+use crate::report::wording::effects::change::parenthesized;
 use crate::report::wording::effects::{self, Comparison};
 use crate::report::wording::phrases::pluralize;
 use crate::stats::Estimate;
 
 /// The most settings whose effect has a sentence. The table of effects has all.
 const MAX_EFFECTS: usize = 3;
+
+/// A finding that needs more words to name its configurations is harder to read than its table.
+const MAX_SUBJECT_WORDS: usize = 25;
 
 /// The value of one configuration.
 struct Point {
@@ -25,19 +30,17 @@ struct Point {
     is_marked: bool,
 }
 
-/// Gives the largest effect of each setting, or else the values of the main metrics. A request log has no trials to test an effect.
-pub(super) fn finding(
-    table: &RunTable,
-    measures: &[Measure<'_>],
-    comparisons: &[Comparison],
-) -> String {
-    if table.requests.is_none() {
-        let by_setting = grouped_by(comparisons.iter().cloned(), |row| row.curve.setting.clone());
-        let effects = by_setting.iter().filter_map(|rows| effect(rows));
-        let effects: Vec<String> = effects.take(MAX_EFFECTS).collect();
-        if !effects.is_empty() {
-            return effects.join(" ");
-        }
+/// Gives the largest effect of each setting, or else the values of the main metrics. A request log
+/// has no trials to test an effect.
+pub(super) fn finding(context: &UserContext<'_>, comparisons: &[Comparison]) -> String {
+    let UserContext {
+        table, measures, ..
+    } = context;
+    let by_setting = grouped_by(comparisons, |&row| &row.curve.setting);
+    let effects = by_setting.iter().filter_map(|rows| effect(rows));
+    let effects: Vec<String> = effects.take(MAX_EFFECTS).collect();
+    if table.requests.is_none() && !effects.is_empty() {
+        return effects.join(" ");
     }
     let find = |meaning| {
         let mut all = measures.iter();
@@ -47,10 +50,10 @@ pub(super) fn finding(
         Some(_) => find(Meaning::P50).unwrap_or(&measures[0]),
         None => &measures[0],
     };
-    let mut sentences = vec![values(main, &points(table, main))];
+    let mut sentences = vec![values(main, &points(context, main))];
     // A range without some configurations could lack the slowest.
     if let Some(tail) = find(Meaning::P99).filter(|tail| tail.name != main.name) {
-        let points = points(table, tail);
+        let points = points(context, tail);
         if points.iter().all(|point| point.estimate.is_some()) {
             sentences.push(values(tail, &points));
         }
@@ -58,17 +61,23 @@ pub(super) fn finding(
     sentences.join(" ")
 }
 
-/// Returns `None` if the largest effect has a marked value, because failures can look fast.
-fn effect(of_setting: &[Comparison]) -> Option<String> {
-    let (largest, _) = effects::largest(of_setting)?;
-    let marked = &largest.curve.marked_points;
-    if marked.contains(&largest.from) || marked.contains(&largest.to) {
+/// Returns `None` if the largest effect has a marked value, because failures can look fast, or if
+/// its configurations have long names.
+fn effect(of_setting: &[&Comparison]) -> Option<String> {
+    let largest = of_setting[effects::largest(of_setting.iter().copied())?];
+    let [from, to] = largest.labels();
+    let setting = &largest.curve.setting;
+    let conditions = parenthesized(&[&largest.curve.label]);
+    let subject = format!("Changing {setting} from {from} to {to}{conditions}");
+    let is_marked = largest.ends().iter().any(|end| end.is_marked);
+    if is_marked || subject.split_whitespace().count() > MAX_SUBJECT_WORDS {
         return None;
     }
-    effects::finding(of_setting)
+    Some(format!("{subject} {}.", largest.change().predicate()))
 }
 
-fn points(table: &RunTable, measure: &Measure<'_>) -> Vec<Point> {
+fn points(context: &UserContext<'_>, measure: &Measure<'_>) -> Vec<Point> {
+    let table = context.table;
     let log = table.requests.as_ref();
     if let Some(aggregates) = log.and_then(|log| log.aggregates.as_ref()) {
         let point = |aggregate: &Aggregate| Point {
@@ -80,12 +89,12 @@ fn points(table: &RunTable, measure: &Measure<'_>) -> Vec<Point> {
         return configurations.map(point).collect();
     }
     let settings = varied(table);
-    zip(&table.configurations, marks::distortions(table))
-        .filter(|(rows, _)| !log.is_some_and(|log| log.rows[rows[0]].all_failed()))
-        .map(|(rows, marks)| Point {
+    zip(&table.configurations, &context.doubts)
+        .filter(|(rows, _)| !are_failed_requests(table, rows))
+        .map(|(rows, doubts)| Point {
             subject: phrase(&settings, rows),
             estimate: measure.estimate(rows),
-            is_marked: !marks.is_empty(),
+            is_marked: !doubts.is_empty(),
         })
         .collect()
 }
@@ -127,12 +136,10 @@ fn quoted(measure: &Measure<'_>, point: &Point, with_interval: bool) -> String {
         with_interval && cells[1] != Cell::Unknown,
         format!("95 % CI {}", cells[1].shown()),
     );
-    let remarks = join_non_empty([one_line(&point.subject), interval], "; ");
     let words = [
         text_if(point.is_marked, MARK),
         cells[0].shown(),
         measure.units.symbol().to_owned(),
-        text_if(!remarks.is_empty(), format!("({remarks})")),
     ];
-    join_non_empty(words, " ")
+    join_non_empty(words, " ") + &parenthesized(&[&one_line(&point.subject), &interval])
 }

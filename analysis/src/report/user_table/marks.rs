@@ -37,16 +37,18 @@ pub(super) fn distortions(table: &RunTable) -> Vec<Vec<Distortion>> {
 /// Returns the [`distortions`] with the names of their configurations.
 pub(super) fn doubts(table: &RunTable) -> Vec<Vec<Doubt>> {
     let settings = varied(table);
-    let doubts = |(distortions, rows): (Vec<Distortion>, &Vec<usize>)| {
-        let doubts = distortions.into_iter().map(|distortion| Doubt {
-            distortion,
-            subject: one_line(&phrase(&settings, rows)),
-        });
-        doubts.collect()
-    };
     zip(distortions(table), &table.configurations)
-        .map(doubts)
+        .map(|(distortions, rows)| named(distortions, &phrase(&settings, rows)))
         .collect()
+}
+
+/// Returns the doubts on the configuration with this `name`.
+pub(super) fn named(distortions: impl IntoIterator<Item = Distortion>, name: &str) -> Vec<Doubt> {
+    let doubt = |distortion| Doubt {
+        distortion,
+        subject: one_line(name),
+    };
+    distortions.into_iter().map(doubt).collect()
 }
 
 /// Returns the distortions of a configuration, apart from its errors.

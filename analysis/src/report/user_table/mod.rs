@@ -21,17 +21,18 @@ use crate::AnalysisError;
 use crate::groups::distortion::Distortion;
 use crate::input::arguments::Arguments;
 use crate::input::locate::unreadable;
-use crate::lists::{distinct, grouped_by, join_non_empty};
+use crate::lists::{distinct, grouped_by};
 use crate::report::document::text::shortened;
 use crate::report::document::{
-    Block, Cell, Column, ColumnKind, Document, OPEN_PLOTS, Section, Table, TableId, Text, doubts,
+    Block, Cell, Column, ColumnKind, Document, Doubt, OPEN_PLOTS, Section, Table, Text, doubts,
 };
 use crate::report::output::own_files;
 use crate::report::query::View;
 use crate::report::wording::effects;
 use crate::report::wording::phrases::pluralize;
+use comparisons::Effects;
 pub(super) use dataset::UserDataset;
-use figures::measures;
+use figures::{Measure, measures};
 use plots::Plots;
 
 const ERRORS_NOTE: &str = "marks a configuration with failures.";
@@ -47,6 +48,28 @@ const MAX_NAMES_CHARS: usize = 200;
 
 /// A list of column names wraps at this width, so that their meaning fits beside it.
 const NAMES_WIDTH: usize = 38;
+
+/// What the parts of a report need to know about the table.
+struct UserContext<'t> {
+    table: &'t RunTable,
+    view: View<'t>,
+    /// The rates and latencies, the main one first.
+    measures: Vec<Measure<'t>>,
+    /// The doubts on each configuration.
+    doubts: Vec<Vec<Doubt>>,
+}
+
+impl<'t> UserContext<'t> {
+    /// `inputs` are the arguments with which a command reads the table.
+    fn new(dataset: &'t UserDataset<'t>, inputs: Vec<String>) -> Self {
+        UserContext {
+            table: dataset.table,
+            view: View::new(dataset, inputs),
+            measures: measures(dataset.table),
+            doubts: marks::doubts(dataset.table),
+        }
+    }
+}
 
 /// Reads a user's CSV files as one table. Each of the `words` is a path, or `NAME=FILE,FILE`. The
 /// NAME becomes a label of their rows.
@@ -90,14 +113,10 @@ fn is_pandas_summary(path: &Path) -> bool {
 pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Document, Vec<Block>) {
     let dataset = UserDataset::new(table);
     let pooled = tables::pooled(table, inputs.clone());
-    let view = View::new(&dataset, inputs);
-    let metrics = measures(table);
+    let context = UserContext::new(&dataset, inputs);
     let axes = axes::axes(table);
-    let Plots {
-        along_settings: mut plots,
-        along_outcomes,
-    } = plots::plots(table, &view, &axes, &metrics);
-    let aggregate = aggregate::table(table, metrics[0].units);
+    let mut plots = Plots::new(&context, &axes);
+    let aggregate = aggregate::table(table, context.measures[0].units);
 
     let row_count = match &table.requests {
         Some(requests) => pluralize(RowCounts::total(&requests.rows).requests, "request"),
@@ -106,9 +125,8 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
     let mut lead = Section::new("", "");
     lead.warnings(notes::warnings(table));
     lead.list(notes::trial_advice(table));
-    let effects = comparisons::compare(table, &view, &axes, &metrics);
-    let compared: Vec<_> = effects.iter().map(|row| row.comparison.clone()).collect();
-    let finding = finding::finding(table, &metrics, &compared);
+    let effects = Effects::new(&context, &axes);
+    let finding = finding::finding(&context, &effects.comparisons);
     lead.blocks.push(Block::Answer(Text::plain(finding)));
     let size = Text::plain(format!(
         "The table has {row_count} of {}.",
@@ -120,43 +138,34 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
         terminal_blocks.extend(terminal_tables(aggregate));
         lead.table(aggregate.clone());
     }
-    lead.figures(plots.drain(..plots.len().min(OPEN_PLOTS)));
-    for results in tables::results(table, &view, &metrics)
-        .into_iter()
-        .chain(pooled)
-    {
+    let open_plots = plots.along_settings.len().min(OPEN_PLOTS);
+    lead.figures(plots.along_settings.drain(..open_plots));
+    for results in tables::results(&context).into_iter().chain(pooled) {
         if aggregate.is_none() {
             terminal_blocks.extend(terminal_tables(&results));
         }
         lead.table(results);
     }
-    add_effects(table, &effects, &mut lead, &mut terminal_blocks);
+    add_effects(&context, &effects, &mut lead, &mut terminal_blocks);
 
     add_remarks(table, &axes, &mut lead, &mut terminal_blocks);
-    lead.figures(plots);
-    lead.blocks
-        .extend(along_outcomes.into_iter().map(Block::FileOnlyFigure));
+    lead.figures(plots.along_settings);
+    let in_files = plots.along_outcomes.into_iter().map(Block::FileOnlyFigure);
+    lead.blocks.extend(in_files);
     let rows = table
         .columns
         .iter()
         .map(|column| [column.name.clone(), column.describe_meaning()]);
-    lead.folded(
-        "How the columns were read",
-        vec![Block::Table(meanings_table(distinct(rows).into_iter()))],
-    );
-    (
-        Document::new(format!("Results in {name}"), lead.blocks),
-        terminal_blocks,
-    )
+    let meanings = Block::Table(meanings_table(distinct(rows)));
+    lead.folded("How the columns were read", vec![meanings]);
+    let document = Document::new(format!("Results in {name}"), lead.blocks);
+    (document, terminal_blocks)
 }
 
 /// The outcomes of a request log are no configurations, unless they are unclear.
 fn configuration_count(table: &RunTable) -> usize {
-    let aggregates = table
-        .requests
-        .as_ref()
-        .and_then(|log| log.aggregates.as_ref());
-    match aggregates {
+    let log = table.requests.as_ref();
+    match log.and_then(|log| log.aggregates.as_ref()) {
         Some(all) => all.iter().filter(|row| row.all_samplers.is_none()).count(),
         None => table.configurations.len(),
     }
@@ -190,23 +199,21 @@ fn add_remarks(
 /// Adds the table of effects. A request log has no trials to test an effect, so a terminal does not
 /// show its table.
 fn add_effects(
-    table: &RunTable,
-    rows: &[comparisons::Effect],
+    context: &UserContext<'_>,
+    all: &Effects,
     lead: &mut Section,
     terminal_blocks: &mut Vec<Block>,
 ) {
-    if rows.is_empty() {
+    if all.comparisons.is_empty() {
         return;
     }
-    let compared: Vec<_> = rows.iter().map(|row| row.comparison.clone()).collect();
-    let mut whole = effects::table(&compared);
-    whole.command = join_non_empty(distinct(rows.iter().map(|row| row.command.clone())), "\n");
-    let mut short = effects::short_table(&compared);
-    let has_errors = table
-        .configurations
-        .iter()
-        .any(|rows| comparisons::has_errors(table, rows));
-    let mut other_doubts = marks::doubts(table).concat();
+    let table = context.table;
+    let mut whole = effects::table(&all.comparisons);
+    whole.command = distinct(all.commands.iter().map(String::as_str)).join("\n");
+    let mut short = effects::short_table(&all.comparisons);
+    let mut configurations = table.configurations.iter();
+    let has_errors = configurations.any(|rows| comparisons::has_errors(table, rows));
+    let mut other_doubts = context.doubts.concat();
     other_doubts.retain(|doubt| !matches!(doubt.distortion, Distortion::Errors(_)));
     for effects in [&mut whole, &mut short] {
         if has_errors {
@@ -221,7 +228,6 @@ fn add_effects(
     if table.requests.is_none() {
         terminal_blocks.push(Block::Table(short));
     }
-    lead.list(vec![Text::table_reference(TableId::Effects)]);
     lead.table(whole);
 }
 
@@ -232,7 +238,7 @@ fn terminal_tables(results: &Table) -> Vec<Block> {
         .clone()
         .without_columns(|column, _| column.page_only);
     let is_setting = |column: &Column| column.kind == ColumnKind::Text;
-    let settings = table
+    let mut settings = table
         .clone()
         .without_columns(|column, _| !is_setting(column));
     if settings.columns.len() < 2 || settings.unwrapped_width() <= MAX_SETTINGS_WIDTH {
@@ -246,17 +252,11 @@ fn terminal_tables(results: &Table) -> Vec<Block> {
         }
         Block::Table(table)
     };
-    let caption = Text::default();
-    vec![
-        numbered(Table {
-            caption,
-            ..settings
-        }),
-        numbered(table),
-    ]
+    settings.caption = Text::default();
+    vec![numbered(settings), numbered(table)]
 }
 
-fn meanings_table(rows: impl Iterator<Item = [String; 2]>) -> Table {
+fn meanings_table(rows: Vec<[String; 2]>) -> Table {
     let columns = [
         Column::text("column", "column"),
         Column::text("meaning", "understood as"),
@@ -281,5 +281,5 @@ fn short_meanings_table(table: &RunTable) -> Table {
             rows.push([line.to_string(), std::mem::take(&mut meaning)]);
         }
     }
-    meanings_table(rows.into_iter())
+    meanings_table(rows)
 }

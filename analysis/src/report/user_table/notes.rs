@@ -6,7 +6,7 @@ use telegraft_formats::run_table::{
 };
 
 use super::axes::Axis;
-use super::figures::{columns, has_percentages, outcome_columns, phrase, varied};
+use super::figures::{columns, columns_at, has_percentages, outcome_columns, phrase, varied};
 use super::{marks, request_notes, throughput_notes};
 use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::number::times;
@@ -39,7 +39,7 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
 pub(super) fn trial_advice(table: &RunTable) -> Vec<Text> {
     guessed_columns(table)
         .filter(|guess| guess.alternative == Meaning::Trial)
-        .map(Guess::advice)
+        .map(|guess| guess.advice)
         .collect()
 }
 
@@ -47,7 +47,7 @@ pub(super) fn trial_advice(table: &RunTable) -> Vec<Text> {
 pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
     let guessed = guessed_columns(table)
         .filter(|guess| guess.alternative != Meaning::Trial)
-        .map(Guess::advice);
+        .map(|guess| guess.advice);
     let missing_metrics = [Meaning::Rate, Meaning::Latency]
         .into_iter()
         .filter_map(|meaning| missing_metric_note(table, meaning));
@@ -73,24 +73,13 @@ fn confounded_note(axis: &Axis<'_>) -> Option<Text> {
 }
 
 /// A column whose meaning is uncertain.
-struct Guess<'t> {
-    column: &'t Column,
-    /// The guessed meaning, and the condition under which the alternative is right.
-    reading: &'static str,
+struct Guess {
+    /// The meaning that the column may have instead.
     alternative: Meaning,
+    advice: Text,
 }
 
-impl Guess<'_> {
-    fn advice(self) -> Text {
-        let name = &self.column.name;
-        advice(
-            format!("{name:?} is read as {}", self.reading),
-            option(self.alternative, name),
-        )
-    }
-}
-
-fn guessed_columns(table: &RunTable) -> impl Iterator<Item = Guess<'_>> {
+fn guessed_columns(table: &RunTable) -> impl Iterator<Item = Guess> {
     let is_guess = |column: &&Column| matches!(column.basis, Basis::Guessed | Basis::Dependent);
     table.columns.iter().filter(is_guess).map(|column| {
         let (reading, alternative) = match column.meaning {
@@ -110,10 +99,14 @@ fn guessed_columns(table: &RunTable) -> impl Iterator<Item = Guess<'_>> {
             }
             _ => ("a setting. If it is not", Meaning::Ignore),
         };
+        let name = &column.name;
+        let advice = advice(
+            format!("{name:?} is read as {reading}"),
+            option(alternative, name),
+        );
         Guess {
-            column,
-            reading,
             alternative,
+            advice,
         }
     })
 }
@@ -123,20 +116,16 @@ fn guessed_columns(table: &RunTable) -> impl Iterator<Item = Guess<'_>> {
 fn may_number_trials(column: &Column) -> bool {
     let frequencies = column.frequencies();
     let highest = frequencies.iter().copied().max().unwrap_or_default();
-    (is_one_to_n(column) || is_loop_index(column))
+    // Only 0 and 1 are more likely a switch than the index of a loop.
+    let is_loop_index = frequencies.len() > 2 && counts_from(0, column);
+    (counts_from(1, column) || is_loop_index)
         && frequencies.iter().all(|count| count + 1 >= highest)
 }
 
-/// Whether the values of a column count up from 0. Only 0 and 1 are more likely a switch.
-fn is_loop_index(column: &Column) -> bool {
-    let count = column.frequencies().len();
-    count > 2 && (0..count).all(|nth| column.numbers.contains(&Some(nth as f64)))
-}
-
-/// Whether the values of a column are the numbers from 1 to n.
-fn is_one_to_n(column: &Column) -> bool {
-    let has = |nth: usize| column.numbers.contains(&Some(nth as f64));
-    (1..=column.frequencies().len()).all(has)
+/// Whether the values of a column are the whole numbers from `first` upwards.
+fn counts_from(first: usize, column: &Column) -> bool {
+    let mut expected = (first..).take(column.frequencies().len());
+    expected.all(|nth| column.numbers.contains(&Some(nth as f64)))
 }
 
 pub(super) fn advice(condition: String, option: String) -> Text {
@@ -275,35 +264,19 @@ fn numbers_read_as_names(table: &RunTable) -> Option<Text> {
     )))
 }
 
-/// The factor by which the trials of one configuration differ in a metric.
-struct TrialSpread<'t> {
-    spread: f64,
-    metric: &'t Column,
-    rows: &'t [usize],
-}
-
 /// Warns if the trials of a configuration differ several-fold.
 fn spread_warning(table: &RunTable) -> Option<Text> {
     let metrics = columns(table, Meaning::is_rate_or_latency);
-    let mut wide_spreads = Vec::new();
+    let mut wide = Vec::new();
     for &metric in &metrics {
         for rows in &table.configurations {
             if marks::is_wide(metric, rows) {
-                wide_spreads.push(TrialSpread {
-                    spread: metric.spread_in(rows),
-                    metric,
-                    rows,
-                });
+                wide.push((metric.spread_in(rows), metric, rows));
             }
         }
     }
-    let TrialSpread {
-        spread,
-        metric,
-        rows,
-    } = wide_spreads
-        .into_iter()
-        .max_by(|one, other| one.spread.total_cmp(&other.spread))?;
+    let widest = wide.into_iter().max_by(|(a, ..), (b, ..)| a.total_cmp(b));
+    let (spread, metric, rows) = widest?;
     let factor = if spread.is_finite() {
         format!("{}-fold", times(spread))
     } else {
@@ -437,11 +410,7 @@ fn normalized_label(label: &str) -> String {
 /// Names the columns that may be settings, although the trials of a configuration differ in them.
 fn merged_rows_note(table: &RunTable) -> Option<Text> {
     if let Some(requests) = &table.requests {
-        let pooled: Vec<&Column> = requests
-            .pooled
-            .iter()
-            .map(|at| &table.columns[*at])
-            .collect();
+        let pooled = columns_at(table, &requests.pooled);
         if pooled.is_empty() {
             return None;
         }
@@ -457,7 +426,7 @@ fn merged_rows_note(table: &RunTable) -> Option<Text> {
         column.meaning == Meaning::Trial
             || column.meaning == Meaning::Ignore
                 && column.basis == Basis::Chosen
-                && is_one_to_n(column)
+                && counts_from(1, column)
     };
     let is_numbered = table.columns.iter().any(is_trial_number);
     let may_be_faults = |column: &Column| {
@@ -519,15 +488,12 @@ fn missing_metric_note(table: &RunTable, meaning: Meaning) -> Option<Text> {
         )
     };
     let mut text = Text::plain(format!("Found no {meaning} column."));
-    match usable[..] {
-        [] => {}
-        [only] => text = text.then(advice(condition(&usable), option(meaning, &only.name))),
-        _ => {
-            text = text.then(advice(
-                condition(&usable),
-                format!("--columns {meaning}=NAME"),
-            ))
-        }
+    if !usable.is_empty() {
+        let remedy = match usable[..] {
+            [only] => option(meaning, &only.name),
+            _ => format!("--columns {meaning}=NAME"),
+        };
+        text = text.then(advice(condition(&usable), remedy));
     }
     if !scaled.is_empty() {
         let remedy = ", convert it to ops/s, and name it ops_per_s.";

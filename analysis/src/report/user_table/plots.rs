@@ -1,19 +1,21 @@
 //! Plots the metrics of a user's table along each setting.
 
 use std::iter::zip;
+use std::slice::from_ref;
 
-use telegraft_formats::run_table::{Meaning, RunTable};
+use telegraft_formats::run_table::Meaning;
 
+use super::UserContext;
 use super::axes::{Axis, is_numeric};
-use super::figures::{Measure, phrase, setting_name, varied};
-use super::{marks, tables};
-use crate::lists::{distinct, even_chunks, join_non_empty};
+use super::figures::{phrase, setting_name, varied};
+use crate::lists::{distinct, even_chunks, join_non_empty, present};
 use crate::plots::bars::{self, MAX_BARS};
 use crate::plots::sweep::DrawnEstimate;
 use crate::plots::{marked_label, names};
 use crate::report::document::text::one_line;
 use crate::report::document::{Doubt, Figure, Text};
-use crate::report::query::{PlotLayout, QueryError, View};
+use crate::report::query::PlotLayout;
+use crate::report::query::dataset::with_unit;
 use crate::report::wording::cells::{heading, numbered};
 
 /// The maximum number of panels in a plot. Further metrics appear only in the table.
@@ -26,50 +28,33 @@ pub(super) struct Plots {
     pub(super) along_outcomes: Vec<Figure>,
 }
 
-pub(super) fn plots(
-    table: &RunTable,
-    view: &View<'_>,
-    axes: &[Axis<'_>],
-    measures: &[Measure<'_>],
-) -> Plots {
-    let mut plots = Plots::default();
-    // A plot over the load already shows every configuration, so it replaces all other plots.
-    let load = axes
-        .iter()
-        .find(|axis| axis.setting.meaning == Meaning::Load);
-    let plotted_axes = match load {
-        Some(load) => std::slice::from_ref(load),
-        None => axes,
-    };
-    for axis in plotted_axes {
-        let figures = if axis.settings_besides_outcomes().is_empty() {
-            &mut plots.along_outcomes
-        } else {
-            &mut plots.along_settings
-        };
-        let fits =
-            is_numeric(axis.setting) || names::has_room_for(&distinct(axis.setting.texts.clone()));
-        if fits && let Ok(sweeps) = sweeps(view, axis, measures) {
-            figures.extend(sweeps);
-        } else {
-            figures.extend(named_bars(table, view, axis, measures));
+impl Plots {
+    pub(super) fn new(context: &UserContext<'_>, axes: &[Axis<'_>]) -> Self {
+        let mut plots = Plots::default();
+        // A plot over the load already shows every configuration, so it replaces all other plots.
+        let is_load = |axis: &&Axis<'_>| axis.setting.meaning == Meaning::Load;
+        for axis in axes.iter().find(is_load).map_or(axes, from_ref) {
+            let figures = if axis.settings_besides_outcomes().is_empty() {
+                &mut plots.along_outcomes
+            } else {
+                &mut plots.along_settings
+            };
+            figures.extend(sweeps(context, axis).unwrap_or_else(|| named_bars(context, axis)));
         }
+        plots
     }
-    plots
 }
 
-fn sweeps(
-    view: &View<'_>,
-    axis: &Axis<'_>,
-    measures: &[Measure<'_>],
-) -> Result<Vec<Figure>, QueryError> {
+/// Returns `None` if the names of the setting's values do not fit below an axis.
+fn sweeps(context: &UserContext<'_>, axis: &Axis<'_>) -> Option<Vec<Figure>> {
+    let UserContext { view, measures, .. } = context;
+    if !is_numeric(axis.setting) && !names::has_room_for(&distinct(axis.setting.texts.clone())) {
+        return None;
+    }
+    let panels = measures.iter().take(MAX_PANELS);
     let layout = PlotLayout {
         x: one_line(&axis.setting.name),
-        y: measures
-            .iter()
-            .take(MAX_PANELS)
-            .map(|measure| measure.argument(view))
-            .collect(),
+        y: panels.map(|measure| measure.argument(view)).collect(),
         ..PlotLayout::default()
     };
     let title = format!("Results by {}", setting_name(axis.setting));
@@ -78,55 +63,52 @@ fn sweeps(
         .iter()
         .map(|setting| format!(" {} changes too.", setting_name(setting)));
     let note = join_non_empty(confounded, "");
-    let figures = view
-        .figures(&layout, &heading(&axis.file, title))?
-        .into_iter();
-    Ok(figures
-        .map(|figure| figure.with_note(Text::plain(&note)))
-        .collect())
+    let figures = view.figures(&layout, &heading(&axis.file, title)).ok()?;
+    let with_note = |figure: Figure| figure.with_note(Text::plain(&note));
+    Some(figures.into_iter().map(with_note).collect())
 }
 
 /// Draws a horizontal bar for each configuration, which leaves room for long names. Plots the main
 /// metric and the highest percentile.
-fn named_bars(
-    table: &RunTable,
-    view: &View<'_>,
-    axis: &Axis<'_>,
-    measures: &[Measure<'_>],
-) -> Vec<Figure> {
+fn named_bars(context: &UserContext<'_>, axis: &Axis<'_>) -> Vec<Figure> {
+    let UserContext { view, measures, .. } = context;
     let latencies = measures[1..]
         .iter()
         .rev()
         .filter(|measure| measure.column.meaning.is_latency());
     let tail = latencies.max_by_key(|measure| measure.column.meaning);
-    let mut others = varied(table);
+    let mut others = varied(context.table);
     others.retain(|setting| setting.name != axis.setting.name);
     let name = |rows: &[usize]| {
         let parts = [axis.setting.texts[rows[0]].clone(), phrase(&others, rows)];
         join_non_empty(parts, ", ")
     };
     let ranks = axis.setting.ranks();
-    let mut ordered: Vec<_> = zip(&table.configurations, marks::doubts(table)).collect();
+    let mut ordered: Vec<_> = zip(&context.table.configurations, &context.doubts).collect();
     ordered.sort_by(|(one, _), (other, _)| ranks[one[0]].total_cmp(&ranks[other[0]]));
     let mut plots = Vec::new();
-    let mut plotted = vec![(&measures[0], "")];
-    if let Some(tail) = tail {
-        plotted.push((tail, "-latency"));
-    }
-    for (measure, suffix) in plotted {
+    let plotted = [
+        Some((&measures[0], "")),
+        tail.map(|tail| (tail, "-latency")),
+    ];
+    for (measure, suffix) in present(plotted) {
         let mut all_bars = Vec::new();
         for (rows, doubts) in &ordered {
             if let Some(estimate) = measure.displayed_estimate(rows) {
                 let label = marked_label(&name(rows), !doubts.is_empty());
-                all_bars.push(((label, DrawnEstimate::from(estimate)), doubts.clone()));
+                all_bars.push(((label, DrawnEstimate::from(estimate)), doubts.to_vec()));
             }
         }
-        let command = tables::command(view, vec![measure.argument(view)]);
+        let command = view.metrics_command(vec![measure.argument(view)]);
         for (chunk_index, chunk) in even_chunks(&all_bars, MAX_BARS).enumerate() {
             let file = numbered(&format!("{}{suffix}", axis.file), chunk_index);
             let title = format!("The {} by {}", measure.name, setting_name(axis.setting));
             let (drawn, doubts): (Vec<_>, Vec<Vec<Doubt>>) = chunk.iter().cloned().unzip();
-            let plot = bars::draw(&heading(file, title), &measure.axis(), &drawn);
+            let plot = bars::draw(
+                &heading(file, title),
+                &with_unit(&measure.name, measure.units.symbol()),
+                &drawn,
+            );
             plots.push(Figure {
                 command: command.clone(),
                 ..Figure::from_marked_plot(plot, "Each row is one configuration.", &doubts.concat())

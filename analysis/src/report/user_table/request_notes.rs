@@ -1,11 +1,13 @@
 //! What a reader must know about a request log: which requests count as failed, and what a guess
 //! may hide.
 
+use std::ptr;
+
 use telegraft_formats::run_table::{
-    Basis, Column, Meaning, Pooled, Requests, RowCounts, RunTable, StatusConflict, option,
+    Basis, Column, Meaning, Requests, RowCounts, RunTable, StatusConflict, option,
 };
 
-use super::figures::{columns, latency_names};
+use super::figures::{columns, columns_at, latency_names};
 use super::notes::{MAX_LIST_CHARS, advice, names, quoted_list, settings_clause};
 use super::throughput_notes;
 use crate::lists::{join_non_empty, text_if};
@@ -37,6 +39,13 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
         .collect()
 }
 
+/// Returns the columns that say whether a request failed.
+fn deciding_columns<'t>(table: &'t RunTable, requests: &Requests) -> Vec<&'t Column> {
+    let all = requests.failures.iter();
+    all.map(|failures| &table.columns[failures.position])
+        .collect()
+}
+
 /// States which requests count as failed, and why.
 fn failure_warning(table: &RunTable, requests: &Requests) -> Option<Text> {
     let total = RowCounts::total(&requests.rows);
@@ -65,16 +74,11 @@ fn failure_warning(table: &RunTable, requests: &Requests) -> Option<Text> {
             pluralize(total.without_latency, "request")
         );
     }
-    let details: Vec<&Column> = (0..table.columns.len())
-        .filter(|at| {
-            requests
-                .failures
-                .iter()
-                .all(|failures| failures.position != *at)
-        })
-        .map(|at| &table.columns[at])
-        .filter(|column| column.basis == Basis::Outcome)
-        .collect();
+    let deciding = deciding_columns(table, requests);
+    let mut details: Vec<&Column> = table.columns.iter().collect();
+    details.retain(|column| {
+        column.basis == Basis::Outcome && !deciding.iter().any(|other| ptr::eq(*other, *column))
+    });
     if !details.is_empty() {
         let verb = if details.len() == 1 {
             "describes"
@@ -159,22 +163,15 @@ fn incomplete_latencies(table: &RunTable) -> String {
 /// States where failures were looked for, if no column shows any.
 pub(super) fn no_failure_note(table: &RunTable) -> Option<Text> {
     let requests = table.requests.as_ref()?;
-    let outcomes: Vec<&Column> = requests
-        .failures
-        .iter()
-        .map(|failures| &table.columns[failures.position])
-        .collect();
+    let outcomes = deciding_columns(table, requests);
+    let mut rows = requests.rows.iter();
     if outcomes.is_empty() {
         let consequence = ", so the throughput counts all requests that have a latency";
         Some(Text::parse(&format!(
             "No column is read as the outcome{}. To name one, add `--columns errors=NAME` or `successes=NAME`.",
             text_if(requests.has_times(), consequence)
         )))
-    } else if requests
-        .rows
-        .iter()
-        .all(|row| row.error_percent == Some(0.0))
-    {
+    } else if rows.all(|row| row.error_percent == Some(0.0)) {
         Some(Text::plain(format!(
             "None of the logged requests failed, according to {}. Some tools do not log a request that got no response.",
             names(&outcomes)
@@ -218,14 +215,10 @@ fn condition(column: &Column, values: &[String]) -> String {
     )
 }
 
-pub(super) fn pooled_labels<'t>(log: &'t RunTable, pooled: &Pooled) -> Vec<&'t Column> {
-    pooled.labels.iter().map(|at| &log.columns[*at]).collect()
-}
-
 /// Warns if the slow part of a guessed split has too few requests to show a percentile.
 fn hidden_tail_warning(log: &RunTable) -> Option<Text> {
     let pooled = log.pooled()?;
-    let labels = pooled_labels(log, &pooled);
+    let labels = columns_at(log, &pooled.labels);
     let tails = pooled.hidden_tails(log);
     let tail = tails.first()?;
     let percentile = &log.columns[tail.position];

@@ -8,13 +8,12 @@ use telegraft_formats::run_table::{self, Basis, Meaning, RunTable};
 
 use super::dataset::{REQUESTS, WITHOUT_LATENCY};
 use super::figures::{
-    Measure, columns, measures, other_measures, outcome_cell, outcome_measures, setting_name,
+    Measure, columns, columns_at, other_measures, outcome_cell, outcome_measures, setting_name,
 };
-use super::{UserDataset, marks, notes, request_notes};
+use super::{UserContext, UserDataset, notes};
 use crate::lists::text_if;
 use crate::number::mean;
-use crate::report::document::{Cell, Column, Doubt, Table, TableId, Text};
-use crate::report::query::{TableLayout, View};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 
 const SINGLE_TRIAL_CAPTION: &str =
     "Each configuration has one trial. Confidence intervals and significance tests need three.";
@@ -42,17 +41,17 @@ enum ShowInterval {
 
 /// A table that grows by columns.
 struct Builder<'t> {
-    source: &'t RunTable,
-    view: &'t View<'t>,
+    context: &'t UserContext<'t>,
     table: Table,
     /// The names of its metrics on the command line.
     metrics: Vec<String>,
-    /// The doubts on the metrics of each row.
-    doubts: Vec<Vec<Doubt>>,
 }
 
 /// Returns the summary, and a table of the unknown metrics if they are many.
-pub(super) fn results(table: &RunTable, view: &View<'_>, measures: &[Measure<'_>]) -> Vec<Table> {
+pub(super) fn results(context: &UserContext<'_>) -> Vec<Table> {
+    let UserContext {
+        table, measures, ..
+    } = context;
     let caption = match table.requests {
         Some(_) => REQUEST_LOG_CAPTION,
         None if table.configurations.len() < table.runs() => TRIALS_CAPTION,
@@ -60,7 +59,7 @@ pub(super) fn results(table: &RunTable, view: &View<'_>, measures: &[Measure<'_>
     };
     let mut outcomes = outcome_measures(table);
     outcomes.retain(|outcome| !outcome.column.is_constant());
-    let mut summary = Builder::new(table, view, TableId::Summary, caption);
+    let mut summary = Builder::new(context, TableId::Summary, caption);
     summary.add_counts();
     summary.add_estimates(&measures[0], ShowInterval::Everywhere);
     summary.add_means(&outcomes);
@@ -68,53 +67,38 @@ pub(super) fn results(table: &RunTable, view: &View<'_>, measures: &[Measure<'_>
         summary.add_estimates(measure, ShowInterval::OnPageOnly);
     }
     let others = other_measures(table);
-    let mut tables = Vec::new();
     if others.len() <= MAX_INLINE_OTHER_METRICS {
         summary.add_means(&others);
-    } else {
-        let mut other_metrics =
-            Builder::new(table, view, TableId::OtherMetrics, OTHER_METRICS_CAPTION);
-        other_metrics.add_means(&others);
-        tables.push(other_metrics.finish());
+        return vec![summary.finish()];
     }
-    tables.insert(0, summary.finish());
-    tables
+    let mut other_metrics = Builder::new(context, TableId::OtherMetrics, OTHER_METRICS_CAPTION);
+    other_metrics.add_means(&others);
+    vec![summary.finish(), other_metrics.finish()]
 }
 
 /// Returns the summary of a request log without its guessed split, if it has one. `inputs` are the
 /// arguments with which a command reads the log.
 pub(super) fn pooled(log: &RunTable, mut inputs: Vec<String>) -> Option<Table> {
     let pooled = log.pooled()?;
-    let labels = request_notes::pooled_labels(log, &pooled);
+    let labels = columns_at(log, &pooled.labels);
     for label in &labels {
-        inputs.extend([
-            "--columns".to_owned(),
-            format!("{}={}", Meaning::Ignore, label.name),
-        ]);
+        inputs.push("--columns".to_owned());
+        inputs.push(format!("{}={}", Meaning::Ignore, label.name));
     }
     let dataset = UserDataset::new(&pooled.table);
-    let view = View::new(&dataset, inputs);
+    let context = UserContext::new(&dataset, inputs);
     let is_guess = labels.iter().any(|label| label.basis == Basis::Guessed);
     let caption = format!(
         "The same requests, pooled over {}{}.",
         notes::names(&labels),
         text_if(is_guess, ", because that split is a guess")
     );
-    let mut builder = Builder::new(&pooled.table, &view, TableId::Pooled, &caption);
+    let mut builder = Builder::new(&context, TableId::Pooled, &caption);
     builder.add_counts();
-    for measure in measures(&pooled.table) {
-        builder.add_estimates(&measure, ShowInterval::OnPageOnly);
+    for measure in &context.measures {
+        builder.add_estimates(measure, ShowInterval::OnPageOnly);
     }
     Some(builder.finish())
-}
-
-/// Returns the command for a table of these metrics.
-pub(super) fn command(view: &View<'_>, metrics: Vec<String>) -> String {
-    let layout = TableLayout {
-        metrics,
-        ..TableLayout::default()
-    };
-    view.table_command(&layout)
 }
 
 pub(super) fn setting_column(setting: &run_table::Column) -> Column {
@@ -142,20 +126,13 @@ pub(super) fn setting_cell(setting: &run_table::Column, row: usize) -> Cell {
 
 impl<'t> Builder<'t> {
     /// Begins a table with the settings.
-    fn new(source: &'t RunTable, view: &'t View<'t>, id: TableId, caption: &str) -> Self {
-        let table = Table {
-            conditions: notes::conditions(source),
-            rows: vec![Vec::new(); source.configurations.len()],
-            ..Table::new(id, Text::plain(caption), &[])
-        };
+    fn new(context: &'t UserContext<'t>, id: TableId, caption: &str) -> Self {
         let mut builder = Builder {
-            source,
-            view,
-            table,
+            context,
+            table: Table::new(id, Text::plain(caption), &[]),
             metrics: Vec::new(),
-            doubts: marks::doubts(source),
         };
-        for setting in columns(source, Meaning::is_setting) {
+        for setting in columns(context.table, Meaning::is_setting) {
             builder.add(setting_column(setting), |rows| {
                 setting_cell(setting, rows[0])
             });
@@ -164,74 +141,73 @@ impl<'t> Builder<'t> {
     }
 
     fn add(&mut self, column: Column, cell: impl Fn(&[usize]) -> Cell) {
-        self.table.columns.push(column);
-        for (line, rows) in zip(&mut self.table.rows, &self.source.configurations) {
-            line.push(cell(rows));
-        }
+        let configurations = self.context.table.configurations.iter();
+        let cells = configurations.map(|rows| cell(rows));
+        self.table.append_column(column, cells);
+    }
+
+    fn add_count(
+        &mut self,
+        key: &'static str,
+        header: &'static str,
+        count: impl Fn(&[usize]) -> usize,
+    ) {
+        let column = Column::number(key, header, "");
+        self.add(column, |rows| Cell::count(count(rows) as u64));
     }
 
     fn add_counts(&mut self) {
-        let Some(requests) = &self.source.requests else {
-            let source = self.source;
-            return self.add(Column::number("trials", "trials", ""), |rows| {
-                Cell::count(source.trials(rows) as u64)
-            });
+        let source = self.context.table;
+        let Some(log) = &source.requests else {
+            return self.add_count("trials", "trials", |rows| source.trials(rows));
         };
-        self.add(Column::number(REQUESTS, "requests", ""), |rows| {
-            Cell::count(requests.rows[rows[0]].requests as u64)
-        });
+        self.add_count(REQUESTS, "requests", |rows| log.rows[rows[0]].requests);
         self.metrics.push(REQUESTS.to_owned());
-        if requests.rows.iter().any(|row| row.without_latency > 0) {
-            self.add(Column::number(WITHOUT_LATENCY, "no latency", ""), |rows| {
-                Cell::count(requests.rows[rows[0]].without_latency as u64)
-            });
+        let without_latency = |rows: &[usize]| log.rows[rows[0]].without_latency;
+        if log.rows.iter().any(|row| row.without_latency > 0) {
+            self.add_count(WITHOUT_LATENCY, "no latency", without_latency);
             self.metrics.push(WITHOUT_LATENCY.to_owned());
         }
     }
 
     fn add_estimates(&mut self, measure: &Measure<'_>, show_interval: ShowInterval) {
-        let mut columns = measure
-            .units
-            .columns(&measure.key_stem, &measure.name, None);
+        let mut columns = measure.columns();
         columns[1].page_only = show_interval == ShowInterval::OnPageOnly;
         let position = self.table.columns.len();
         self.table.columns.extend(columns);
-        for (line, rows) in zip(&mut self.table.rows, &self.source.configurations) {
+        for (line, rows) in zip(&mut self.table.rows, &self.context.table.configurations) {
             line.extend(measure.units.cells(measure.estimate(rows)));
         }
         self.mark(position);
-        self.metrics.push(measure.argument(self.view));
+        self.metrics.push(measure.argument(&self.context.view));
     }
 
     fn add_means(&mut self, measures: &[Measure<'_>]) {
         for measure in measures {
-            let column = measure
-                .units
-                .columns(&measure.key_stem, &measure.name, None)
-                .remove(0);
-            let position = self.table.columns.len();
-            self.add(column, |rows| {
+            self.add(measure.columns().remove(0), |rows| {
                 outcome_cell(mean(&measure.column.numbers_in(rows)))
             });
             if !measure.column.meaning.is_outcome() {
-                self.mark(position);
+                self.mark(self.table.columns.len() - 1);
             }
-            self.metrics.push(measure.argument(self.view));
+            self.metrics.push(measure.argument(&self.context.view));
         }
     }
 
     /// Gives the cells of a column the doubts of their rows. If all runs of a row have failed, its
     /// dash is marked too, so that readers still see the row.
     fn mark(&mut self, position: usize) {
-        for (at, rows) in self.source.configurations.iter().enumerate() {
+        let UserContext { table, doubts, .. } = self.context;
+        for (at, rows) in table.configurations.iter().enumerate() {
             let cell = &mut self.table.rows[at][position];
-            let marked = cell.clone().marked_if(self.source.trials(rows) == 0);
-            *cell = marked.with_doubts(self.doubts[at].clone());
+            let marked = cell.clone().marked_if(table.trials(rows) == 0);
+            *cell = marked.with_doubts(doubts[at].clone());
         }
     }
 
     fn finish(mut self) -> Table {
-        self.table.command = command(self.view, self.metrics);
+        self.table.conditions = notes::conditions(self.context.table);
+        self.table.command = self.context.view.metrics_command(self.metrics);
         self.table.without_empty_columns()
     }
 }

@@ -8,7 +8,7 @@ use telegraft_formats::run_table::{
 };
 
 use super::aggregate::ALL_SAMPLERS;
-use super::figures::{columns, phrase, varied};
+use super::figures::{columns, phrase, texts, varied};
 use super::notes::names;
 use crate::groups::distortion::Distortion;
 use crate::lists::{grouped_by, join_non_empty, text_if};
@@ -110,10 +110,7 @@ pub(super) fn aggregate_name(table: &RunTable, aggregate: &Aggregate) -> String 
 
 fn named_throughputs<'t>(table: &RunTable, requests: &'t Requests) -> Vec<Named<'t>> {
     let settings = settings(table);
-    let configurations = grouped_by(0..table.runs(), |row| {
-        let texts = settings.iter().map(|setting| &setting.texts[*row]);
-        texts.collect::<Vec<_>>()
-    });
+    let configurations = grouped_by(0..table.runs(), |row| texts(&settings, *row));
     let configurations = configurations
         .iter()
         .map(|rows| (phrase(&settings, rows), &requests.throughputs[rows[0]]));

@@ -6,11 +6,12 @@
 pub(crate) mod change;
 
 use std::collections::HashSet;
+use std::iter::zip;
 
 use self::change::{MetricChange, Values};
 use super::cells;
 use crate::groups::pairing::Change;
-use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
+use crate::lists::{distinct, grouped_by, present, text_if};
 use crate::number::Number;
 use crate::report::document::{Cell, Column, Doubt, MARK, OutputKind, Shown, Table, TableId, Text};
 use crate::stats::{self, Estimate, LogMean, any_is_significant};
@@ -20,9 +21,6 @@ const MIN_PEAK_FACTOR: f64 = 1.2;
 
 /// The most comparisons of one setting and metric in a terminal, besides intermediate ones.
 const MAX_TERMINAL_ROWS: usize = 8;
-
-/// A longer finding is harder to read than its table.
-const MAX_WORDS: usize = 30;
 
 /// A ratio that deviates by this fraction from the quotient of its two values needs a note.
 const QUOTIENT_TOLERANCE: f64 = 0.02;
@@ -56,14 +54,24 @@ const COLUMNS: [Column; 7] = [
 pub(crate) struct Curve {
     pub(crate) setting: String,
     pub(crate) metric: String,
+    /// The unit of the metric. May be empty.
+    pub(crate) unit: &'static str,
     /// What tells this curve from the setting's other curves. May be empty.
     pub(crate) label: String,
     /// Whether the setting's values have an order.
     pub(crate) is_numeric: bool,
-    /// Each value of the setting with the metric's value, in the order of the axis.
-    pub(crate) points: Vec<(String, f64)>,
-    /// The indexes of the points whose labels get a warning mark.
-    pub(crate) marked_points: Vec<usize>,
+    /// In the order of the axis.
+    pub(crate) points: Vec<Point>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Point {
+    /// The value of the setting.
+    pub(crate) label: String,
+    /// The value of the metric. Only a positive one has a ratio.
+    pub(crate) value: f64,
+    /// Whether the label gets a warning mark.
+    pub(crate) is_marked: bool,
 }
 
 /// The metric at one point, divided by that at an earlier one.
@@ -84,6 +92,8 @@ pub(crate) struct Comparison {
     pub(crate) from: usize,
     pub(crate) to: usize,
     ratio: Ratio,
+    /// That of a single test, until [`correct_verdicts`] has seen all comparisons of the setting.
+    pub(crate) verdict: Verdict,
     /// The doubts on both points.
     pub(crate) doubts: Vec<Doubt>,
     pub(crate) shown: Shown,
@@ -91,7 +101,7 @@ pub(crate) struct Comparison {
     is_intermediate: bool,
 }
 
-/// ⚠ Its text is a value in CSV and JSON. Readers see [`Verdict::label`].
+/// ⚠ Its text is a value in CSV and JSON. Readers see `Small` as `telegraft compare` words it.
 #[derive(Clone, Copy, Debug, PartialEq, strum::Display)]
 #[strum(serialize_all = "lowercase")]
 pub(crate) enum Verdict {
@@ -103,16 +113,6 @@ pub(crate) enum Verdict {
     Small,
     Negligible,
     Untested,
-}
-
-impl Verdict {
-    /// Returns the verdict for readers. `Small` reads as it does in `telegraft compare`.
-    pub(crate) fn label(self) -> String {
-        match self {
-            Verdict::Small => stats::Verdict::NoDifferenceSeen.to_string(),
-            _ => self.to_string(),
-        }
-    }
 }
 
 impl From<Change> for Verdict {
@@ -143,12 +143,6 @@ impl Ratio {
         Change::classify(self.estimate(), self.noise)
     }
 
-    /// Returns the ratio and its CI.
-    fn cells(self) -> [Cell; 2] {
-        let shown = cells::estimated_ratio(Some(self.estimate()), Number::sig3);
-        shown.map(|cell| cell.withheld_if(self.is_withheld))
-    }
-
     /// The size of the change in either direction: 1 or more.
     fn factor(self) -> f64 {
         self.estimate().value.ln().abs().exp()
@@ -159,78 +153,69 @@ impl Ratio {
     }
 }
 
+/// Takes the indexes of an earlier and a later point of a curve.
+pub(crate) type Divide<'d> = &'d dyn Fn(usize, usize) -> Option<Ratio>;
+
 impl Curve {
     /// Compares the first value of a categorical setting with each other one. A numeric setting is
-    /// compared from end to end, split at a clear peak or trough. `divide` gets the indexes of an
-    /// earlier and a later point.
-    pub(crate) fn comparisons(
-        &self,
-        divide: impl Fn(usize, usize) -> Option<Ratio>,
-    ) -> Vec<Comparison> {
-        let mut endpoints: Vec<usize> = (0..self.points.len()).collect();
-        endpoints.retain(|at| self.value(*at) > 0.0);
+    /// compared from end to end, split at a clear peak or trough.
+    pub(crate) fn comparisons(&self, divide: Divide<'_>) -> Vec<Comparison> {
+        let mut endpoints = self.points_with_ratios();
         let [first, .., last] = endpoints[..] else {
             return Vec::new();
         };
         if self.is_numeric {
             // Only the lowest and the highest point can be a trough or a peak.
-            endpoints.sort_by(|a, b| self.value(*a).total_cmp(&self.value(*b)));
+            endpoints.sort_by(|a, b| self.points[*a].value.total_cmp(&self.points[*b].value));
             endpoints.drain(1..endpoints.len() - 1);
-            let is_large_or_significant = |from, to| {
+            let is_clear = |from, to| {
                 from < to && divide(from, to).is_some_and(Ratio::is_large_or_significant)
             };
-            endpoints.retain(|extremum| {
-                is_large_or_significant(first, *extremum)
-                    && is_large_or_significant(*extremum, last)
-            });
+            endpoints.retain(|extremum| is_clear(first, *extremum) && is_clear(*extremum, last));
             endpoints.extend([first, last]);
             endpoints.sort_unstable();
         }
         let comparisons = endpoints.windows(2).filter_map(|pair| {
             let from = if self.is_numeric { pair[0] } else { first };
-            Some(Comparison {
-                curve: self.clone(),
-                from,
-                to: pair[1],
-                ratio: divide(from, pair[1])?,
-                doubts: Vec::new(),
-                shown: Shown::default(),
-                is_intermediate: false,
-            })
+            self.compare(from, pair[1], divide)
         });
         comparisons.collect()
     }
 
     /// Like [`Self::comparisons`], but every value is also compared with the first.
-    pub(crate) fn comparisons_of_every_value(
-        &self,
-        divide: impl Fn(usize, usize) -> Option<Ratio>,
-    ) -> Vec<Comparison> {
-        let mut all = self.comparisons(&divide);
-        let mut known = (0..self.points.len()).filter(|at| self.value(*at) > 0.0);
+    pub(crate) fn comparisons_of_every_value(&self, divide: Divide<'_>) -> Vec<Comparison> {
+        let mut all = self.comparisons(divide);
+        let mut known = self.points_with_ratios().into_iter();
         let Some(from) = known.next() else { return all };
         for to in known {
             if !all.iter().any(|row| (row.from, row.to) == (from, to))
-                && let Some(ratio) = divide(from, to)
+                && let Some(mut row) = self.compare(from, to, divide)
             {
-                all.push(Comparison {
-                    curve: self.clone(),
-                    from,
-                    to,
-                    ratio,
-                    doubts: Vec::new(),
-                    shown: Shown::default(),
-                    is_intermediate: true,
-                });
+                row.is_intermediate = true;
+                all.push(row);
             }
         }
         all.sort_by_key(|row| (row.from, row.to));
         all
     }
 
-    pub(crate) fn value(&self, at: usize) -> f64 {
-        let (_label, value) = &self.points[at];
-        *value
+    fn compare(&self, from: usize, to: usize, divide: Divide<'_>) -> Option<Comparison> {
+        let ratio = divide(from, to)?;
+        Some(Comparison {
+            curve: self.clone(),
+            from,
+            to,
+            ratio,
+            verdict: ratio.change().into(),
+            doubts: Vec::new(),
+            shown: Shown::default(),
+            is_intermediate: false,
+        })
+    }
+
+    pub(crate) fn points_with_ratios(&self) -> Vec<usize> {
+        let all = 0..self.points.len();
+        all.filter(|at| self.points[*at].value > 0.0).collect()
     }
 }
 
@@ -242,49 +227,49 @@ impl Comparison {
         (names.map(String::as_str), self.labels())
     }
 
+    pub(crate) fn ends(&self) -> [&Point; 2] {
+        [self.from, self.to].map(|at| &self.curve.points[at])
+    }
+
     /// Returns both values of the setting, as readers see them.
-    fn labels(&self) -> [String; 2] {
+    pub(crate) fn labels(&self) -> [String; 2] {
         self.labels_with(MARK)
     }
 
     /// Returns both values of the setting, with `mark` after a marked one. A unit and mark that
     /// they share follow only the second.
     fn labels_with(&self, mark: &str) -> [String; 2] {
-        let [(from, _), (to, _)] = [self.from, self.to].map(|at| &self.curve.points[at]);
-        let [is_from_marked, is_to_marked] = self.are_marked();
-        let number = to.rfind(' ').and_then(|at| from.strip_suffix(&to[at..]));
-        let from = match number {
-            Some(number) if self.curve.is_numeric && is_from_marked == is_to_marked => {
-                number.to_owned()
+        let [from, to] = self.ends();
+        let marked = |point: &Point| point.label.clone() + &text_if(point.is_marked, mark);
+        let unit = to.label.rfind(' ').map(|at| &to.label[at..]);
+        match unit.and_then(|unit| from.label.strip_suffix(unit)) {
+            Some(number) if self.curve.is_numeric && from.is_marked == to.is_marked => {
+                [number.to_owned(), marked(to)]
             }
-            _ => from.clone() + &text_if(is_from_marked, mark),
-        };
-        [from, to.clone() + &text_if(is_to_marked, mark)]
-    }
-
-    fn are_marked(&self) -> [bool; 2] {
-        [self.from, self.to].map(|at| self.curve.marked_points.contains(&at))
+            _ => [marked(from), marked(to)],
+        }
     }
 
     fn change_cell(&self) -> Cell {
         let [shown, unmarked] = [MARK, ""].map(|mark| self.labels_with(mark).join(" → "));
-        if self.are_marked().contains(&true) {
-            Cell::PartlyMarked { shown, unmarked }
-        } else {
+        if shown == unmarked {
             Cell::Text(unmarked)
+        } else {
+            Cell::PartlyMarked { shown, unmarked }
         }
     }
 
-    /// Returns the change with both values. Its verdict is that of a single test.
-    pub(crate) fn change(&self, unit: &'static str) -> MetricChange {
+    /// Returns the change with both values.
+    pub(crate) fn change(&self) -> MetricChange {
+        let [from, to] = self.ends();
         MetricChange {
             metric: self.curve.metric.clone(),
             ratio: self.ratio.estimate(),
-            verdict: self.ratio.change().into(),
+            verdict: self.verdict,
             values: Some(Values {
-                before: self.curve.value(self.from),
-                after: self.curve.value(self.to),
-                unit,
+                before: from.value,
+                after: to.value,
+                unit: self.curve.unit,
                 differ_from_ratio: !self.is_quotient_of_rows(),
             }),
         }
@@ -295,34 +280,43 @@ impl Comparison {
     }
 
     fn is_quotient_of_rows(&self) -> bool {
-        let quotient = self.curve.value(self.to) / self.curve.value(self.from);
-        (self.ratio.estimate().value / quotient - 1.0).abs() < QUOTIENT_TOLERANCE
+        let [from, to] = self.ends();
+        (self.ratio.estimate().value / (to.value / from.value) - 1.0).abs() < QUOTIENT_TOLERANCE
     }
 }
 
-/// Judges each comparison, with a correction for multiple comparisons within each setting.
-fn judge(all: &[Comparison]) -> Vec<(&Comparison, Verdict)> {
-    let mut judged = Vec::new();
+/// Corrects the verdicts for multiple comparisons within each setting.
+pub(crate) fn correct_verdicts<'r>(all: impl IntoIterator<Item = &'r mut Comparison>) {
     for same_setting in grouped_by(all, |row| row.curve.setting.clone()) {
         let p_values = same_setting.iter().filter_map(|row| row.ratio.p());
         let has_effect = any_is_significant(p_values.collect(), same_setting.len());
-        for row in grouped_by(same_setting, |row| row.curve.metric.clone()).concat() {
-            let verdict = match row.ratio.change() {
-                Change::Significant(_) if !has_effect => Verdict::Borderline,
-                change => change.into(),
-            };
-            judged.push((row, verdict));
+        for row in same_setting {
+            if row.verdict == Verdict::Significant && !has_effect {
+                row.verdict = Verdict::Borderline;
+            }
         }
     }
-    judged
 }
 
-/// Returns the verdict that the table of `all` comparisons gives one of them.
-pub(crate) fn verdict_at(all: &[Comparison], index: usize) -> Verdict {
-    let mut judged = judge(all).into_iter();
-    let found = judged.find(|(row, _)| std::ptr::eq(*row, &all[index]));
-    let (_, verdict) = found.expect("every comparison is judged");
-    verdict
+/// Returns the index of the largest of one setting's comparisons. A significant one goes before a
+/// larger one that is not.
+pub(crate) fn largest<'r>(all: impl IntoIterator<Item = &'r Comparison>) -> Option<usize> {
+    let is_significant = |row: &Comparison| row.verdict == Verdict::Significant;
+    let quotable = all
+        .into_iter()
+        .enumerate()
+        .filter(|(_, row)| row.is_quotable());
+    let (index, _) = quotable.max_by(|(_, a), (_, b)| {
+        let by_size = a.ratio.factor().total_cmp(&b.ratio.factor());
+        is_significant(a).cmp(&is_significant(b)).then(by_size)
+    })?;
+    Some(index)
+}
+
+/// Groups the rows by their setting, and then by their metric.
+fn by_setting_and_metric(all: &[Comparison]) -> Vec<Vec<&Comparison>> {
+    let by_setting = grouped_by(all, |&row| &row.curve.setting).concat();
+    grouped_by(by_setting, |&row| (&row.curve.setting, &row.curve.metric))
 }
 
 /// Returns the table for pages and files.
@@ -335,11 +329,11 @@ pub(crate) fn table(all: &[Comparison]) -> Table {
 pub(crate) fn table_after(fixed: &[Comparison], shown: &[Comparison]) -> Table {
     let [fixed_keys, shown_keys]: [HashSet<_>; 2] =
         [fixed, shown].map(|rows| rows.iter().map(Comparison::key).collect());
-    let mut judged = judge(fixed);
-    let added = judge(shown).into_iter();
-    judged.extend(added.filter(|(row, _)| !fixed_keys.contains(&row.key())));
-    let mut table = tabulate(&judged);
-    for (at, (row, _)) in judged.iter().enumerate() {
+    let mut rows = by_setting_and_metric(fixed).concat();
+    let added = by_setting_and_metric(shown).into_iter().flatten();
+    rows.extend(added.filter(|row| !fixed_keys.contains(&row.key())));
+    let mut table = tabulate(&rows);
+    for (at, row) in rows.iter().enumerate() {
         if !shown_keys.contains(&row.key()) {
             table.data_only_rows.push(at);
         }
@@ -351,20 +345,15 @@ pub(crate) fn table_after(fixed: &[Comparison], shown: &[Comparison]) -> Table {
 pub(crate) fn short_table(all: &[Comparison]) -> Table {
     let mut shown = Vec::new();
     let mut notes = Vec::new();
-    for mut rows in grouped_by(judge(all), |&(row, _)| {
-        (&row.curve.setting, &row.curve.metric)
-    }) {
-        let main_rows = rows.iter().filter(|(row, _)| row.is_quotable());
-        if main_rows.count() > MAX_TERMINAL_ROWS {
-            rows.retain(|(row, _)| !row.ratio.is_withheld);
+    for mut rows in by_setting_and_metric(all) {
+        if rows.iter().filter(|row| row.is_quotable()).count() > MAX_TERMINAL_ROWS {
+            rows.retain(|row| !row.ratio.is_withheld);
             let count = rows.len();
             let value = |row: &Comparison| row.ratio.estimate().value;
-            rows.sort_by(|(a, _), (b, _)| value(a).total_cmp(&value(b)));
+            rows.sort_by(|a, b| value(a).total_cmp(&value(b)));
             rows.drain(1..count - 1);
-            let (first, _) = rows[0];
-            let Curve {
-                setting, metric, ..
-            } = &first.curve;
+            let setting = &rows[0].curve.setting;
+            let metric = &rows[0].curve.metric;
             notes.push(Text::plain(format!(
                 "For {setting}, only the lowest and the highest of {count} {metric} ratios are shown."
             )));
@@ -380,9 +369,8 @@ pub(crate) fn short_table(all: &[Comparison]) -> Table {
 }
 
 /// Saves two columns: each setting and change become a heading above their rows.
-fn under_headings(mut table: Table, judged: &[(&Comparison, Verdict)]) -> Table {
-    let comparisons = judged.iter().map(|&(comparison, _)| comparison);
-    let changes = grouped_by(comparisons.zip(table.rows.drain(..)), |&(comparison, _)| {
+fn under_headings(mut table: Table, shown: &[&Comparison]) -> Table {
+    let changes = grouped_by(zip(shown, table.rows.drain(..)), |&(comparison, _)| {
         (&comparison.curve.setting, comparison.labels())
     });
     table
@@ -403,12 +391,13 @@ fn under_headings(mut table: Table, judged: &[(&Comparison, Verdict)]) -> Table 
     table
 }
 
-fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
+fn tabulate(rows: &[&Comparison]) -> Table {
     let mut table = Table::new(TableId::Effects, Text::plain(CAPTION), &COLUMNS);
     table.output = OutputKind::Comparison;
-    for (row, verdict) in rows {
+    for row in rows {
         let curve = &row.curve;
-        let [ratio, interval] = row.ratio.cells();
+        let [ratio, interval] = cells::estimated_ratio(Some(row.ratio.estimate()), Number::sig3)
+            .map(|cell| cell.withheld_if(row.ratio.is_withheld));
         table.facts.extend_from_slice(&row.shown.rows);
         table.showing(row.shown.clone()).row(vec![
             Cell::text(&curve.setting),
@@ -417,76 +406,33 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
             Cell::text(&curve.metric),
             ratio.with_doubts(row.doubts.clone()),
             interval,
-            Cell::text(verdict.to_string()),
+            Cell::text(row.verdict.to_string()),
         ]);
     }
     if let Some(at) = table.position("verdict") {
-        table.columns[at].labels = vec![(Verdict::Small.to_string(), Verdict::Small.label())];
+        let label = stats::Verdict::NoDifferenceSeen.to_string();
+        table.columns[at].labels = vec![(Verdict::Small.to_string(), label)];
     }
-    if let [metric] = distinct(rows.iter().map(|(row, _)| &row.curve.metric))[..]
+    if let [metric] = distinct(rows.iter().map(|row| &row.curve.metric))[..]
         && let Some(at) = table.position("metric")
     {
         table.own_title = Some(format!("Effects on {metric}"));
         table.columns[at] = table.columns[at].clone().data_only();
     }
-    if rows.iter().any(|(row, _)| row.ratio.is_withheld) {
-        table.notes.push(Text::warning(WITHHELD_NOTE));
-    }
-    if !rows
-        .iter()
-        .all(|(row, _)| row.ratio.is_withheld || row.is_quotient_of_rows())
-    {
-        table.notes.push(Text::plain(PER_TRIAL_NOTE));
-    }
-    let mut points = rows.iter().flat_map(|(row, _)| &row.curve.points);
-    if points.any(|(_, value)| *value <= 0.0) {
-        table.notes.push(Text::plain(NO_RATIO_NOTE));
-    }
-    for (defined, note) in [
-        (Verdict::Borderline, BORDERLINE_NOTE),
-        (Verdict::Negligible, NEGLIGIBLE_NOTE),
-    ] {
-        if rows.iter().any(|(_, verdict)| *verdict == defined) {
-            table.notes.push(Text::plain(note));
-        }
-    }
+    table.notes = notes(rows);
     table.without_empty_columns()
 }
 
-/// Returns the largest of one setting's comparisons. A significant one goes before a larger one
-/// that is not.
-pub(crate) fn largest(all: &[Comparison]) -> Option<(&Comparison, Verdict)> {
-    let mut judged = judge(all);
-    judged.retain(|(row, _)| row.is_quotable());
-    judged.sort_by(|(a, _), (b, _)| a.ratio.factor().total_cmp(&b.ratio.factor()));
-    judged.sort_by_key(|(_, verdict)| *verdict == Verdict::Significant);
-    judged.pop()
-}
-
-/// Gives the [`largest`] ratio in a user's table, whose units may be unknown. Returns `None` if the
-/// sentence would be long, or disagree with the results.
-pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
-    let (row, verdict) = largest(all)?;
-    if !row.is_quotient_of_rows() {
-        return None;
-    }
-    let Curve {
-        setting,
-        metric,
-        label,
-        ..
-    } = &row.curve;
-    let change = MetricChange {
-        metric: metric.clone(),
-        ratio: row.ratio.estimate(),
-        verdict,
-        values: None,
-    };
-    let effect = change.predicate();
-    let untested = text_if(verdict == Verdict::Untested, "too few trials for a CI");
-    let remarks = join_non_empty([label.clone(), untested], "; ");
-    let remarks = text_if(!remarks.is_empty(), format!(" ({remarks})"));
-    let [from, to] = row.labels();
-    let finding = format!("Changing {setting} from {from} to {to} {effect}{remarks}.");
-    (finding.split_whitespace().count() <= MAX_WORDS).then_some(finding)
+fn notes(rows: &[&Comparison]) -> Vec<Text> {
+    let has = |verdict| rows.iter().any(|row| row.verdict == verdict);
+    let is_withheld = |row: &&Comparison| row.ratio.is_withheld;
+    let is_per_trial = |row: &&Comparison| !is_withheld(row) && !row.is_quotient_of_rows();
+    let mut points = rows.iter().flat_map(|row| &row.curve.points);
+    present([
+        (rows.iter().any(is_withheld)).then(|| Text::warning(WITHHELD_NOTE)),
+        (rows.iter().any(is_per_trial)).then(|| Text::plain(PER_TRIAL_NOTE)),
+        (points.any(|point| point.value <= 0.0)).then(|| Text::plain(NO_RATIO_NOTE)),
+        has(Verdict::Borderline).then(|| Text::plain(BORDERLINE_NOTE)),
+        has(Verdict::Negligible).then(|| Text::plain(NEGLIGIBLE_NOTE)),
+    ])
 }

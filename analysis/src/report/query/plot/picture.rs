@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::{PlotFormat, PlotLayout, Size};
 use crate::input::op::Op;
-use crate::lists::{join_non_empty, text_if};
+use crate::lists::join_non_empty;
 use crate::plots::{Custom, Heading, MAX_EVENT_ROWS, PNG_SCALE, Plot, marked_label};
 use crate::report::document::{Note, Text, doubts};
 use crate::report::query::dataset::{Annotations, SetUp};
@@ -385,8 +385,4 @@ fn rename(option: &str, given: &[String], names: Vec<&mut String>) -> Result<(),
         name.clone_from(new);
     }
     Ok(())
-}
-
-pub(super) fn with_unit(header: &str, unit: &str) -> String {
-    header.to_owned() + &text_if(!unit.is_empty(), format!(" ({unit})"))
 }

@@ -3,7 +3,7 @@
 use std::slice::from_ref;
 
 use super::lines::{Cut, Lines, Part, readable_parts, require_single_part};
-use super::picture::{JsonPoint, Picture, with_unit};
+use super::picture::{JsonPoint, Picture};
 use super::{PlotFormat, PlotLayout};
 use crate::lists::{distinct, join_non_empty, text_if};
 use crate::number::sig3;
@@ -14,7 +14,7 @@ use crate::plots::{
 use crate::report::document::Doubt;
 use crate::report::query::dataset::{
     Annotations, Dimension, DimensionKind, Flag, MetricInfo, MetricKind, Reading, Row, label,
-    partition,
+    partition, with_unit,
 };
 use crate::report::query::selection::Selection;
 use crate::report::query::{Output, QueryError, table};

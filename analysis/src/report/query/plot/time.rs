@@ -4,7 +4,7 @@ use telegraft_formats::results::{EventKind, EventRow, Percentile};
 use telegraft_formats::workload::FaultTarget;
 
 use super::lines::Lines;
-use super::picture::{INVALID_RUN_WARNING, JsonPoint, Picture, with_unit};
+use super::picture::{INVALID_RUN_WARNING, JsonPoint, Picture};
 use super::{PlotLayout, seconds};
 use crate::groups::metric::Metric;
 use crate::input::op::ALL;
@@ -13,7 +13,7 @@ use crate::lists::{distinct, grouped_by, grouped_by_fit, join_non_empty, text_if
 use crate::plots::timeline::{self, Axes, Quantity, SECONDS, Series, TimelinePlot};
 use crate::plots::{Colour, Mark, MarkKind};
 use crate::report::document::{OutputKind, Text};
-use crate::report::query::dataset::{Dataset, MetricInfo, Row};
+use crate::report::query::dataset::{Dataset, MetricInfo, Row, with_unit};
 use crate::report::query::results::TRIAL;
 use crate::report::query::selection::Selection;
 use crate::report::query::{Filter, Output, QueryError, table};

@@ -9,7 +9,7 @@ use crate::lists::{capitalized, distinct, join_non_empty, listed, present, text_
 use crate::report::document::Cell;
 use crate::report::wording::cells;
 pub(crate) use crate::report::wording::effects::change::Form;
-use crate::report::wording::effects::change::MetricChange;
+use crate::report::wording::effects::change::{MetricChange, parenthesized};
 use crate::report::wording::phrases::{PER_SECOND, ended_comparison, lower_or_higher, size};
 
 /// Joins the sentences of several findings in full. Their caveats follow, each once.
@@ -35,12 +35,6 @@ pub(crate) fn paragraph_in(form: Form, findings: &[Finding], others: &[&Finding]
         sentences.extend(finding.marks.sentences());
     }
     distinct(sentences).join(" ")
-}
-
-/// Returns the remarks in parentheses after a space, or nothing.
-fn parenthesized(remarks: &[&str]) -> String {
-    let remarks = join_non_empty(remarks.iter().map(|remark| (*remark).to_owned()), "; ");
-    text_if(!remarks.is_empty(), format!(" ({remarks})"))
 }
 
 impl Finding {

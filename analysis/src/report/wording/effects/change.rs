@@ -40,6 +40,12 @@ pub(crate) struct Values {
     pub(crate) differ_from_ratio: bool,
 }
 
+/// Returns the remarks in parentheses after a space, or nothing.
+pub(crate) fn parenthesized(remarks: &[&str]) -> String {
+    let remarks = join_non_empty(remarks.iter().map(|remark| (*remark).to_owned()), "; ");
+    text_if(!remarks.is_empty(), format!(" ({remarks})"))
+}
+
 impl From<Difference> for MetricChange {
     fn from(difference: Difference) -> Self {
         MetricChange {
@@ -85,12 +91,9 @@ impl MetricChange {
                 }
             };
         };
-        let span = format!(
-            "from {} to {} {}",
-            sig3(values.before),
-            sig3(values.after),
-            values.unit
-        );
+        let [before, after] = [values.before, values.after].map(sig3);
+        let after = join_non_empty([after, values.unit.to_owned()], " ");
+        let span = format!("from {before} to {after}");
         let basis = text_if(values.differ_from_ratio, " from per-trial values");
         let untested = text_if(self.verdict == Verdict::Untested, "too few trials for a CI");
         let [size, interval] = match form {
@@ -101,8 +104,7 @@ impl MetricChange {
         let numbers = join_non_empty([size, interval.clone()], ", ");
         match self.verdict {
             Verdict::Significant | Verdict::Untested => {
-                let numbers = text_if(!numbers.is_empty(), format!(" ({numbers})"));
-                format!("{verb} {metric} {span}{numbers}")
+                format!("{verb} {metric} {span}{}", parenthesized(&[&numbers]))
             }
             Verdict::Borderline | Verdict::Inconclusive => {
                 let remark = join_non_empty([doubt.to_owned(), numbers], ": ");

@@ -16,11 +16,11 @@ use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
 use crate::number::mean;
 use crate::report::document::{Shown, Table};
-use crate::report::query::{Results, TableLayout, View};
+use crate::report::query::{Results, View};
 use crate::report::sections::finding::{of_metrics, on_setting};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
-use crate::report::wording::effects::{self, Comparison, Curve, Ratio};
+use crate::report::wording::effects::{self, Comparison, Curve, Point, Ratio};
 use crate::report::wording::notes;
 use crate::stats::NOISE;
 
@@ -28,8 +28,8 @@ use crate::stats::NOISE;
 pub(super) struct Effect<'c> {
     pub(super) comparison: Comparison,
     pub(super) metric: Metric,
-    pub(super) baseline: &'c Group<'c>,
-    pub(super) changed: &'c Group<'c>,
+    /// The baseline, and then the changed configuration.
+    pub(super) sides: [&'c Group<'c>; 2],
 }
 
 /// Returns the effects of a setting. Of several systems, the one that the user named first is the
@@ -61,9 +61,11 @@ fn effects_along<'c>(
     let judged = curves
         .iter()
         .flat_map(|curve| effect_metrics(curve, setting));
-    judged
+    let mut all: Vec<_> = judged
         .flat_map(|(metric, points)| curve_effects(context, setting, metric, &points))
-        .collect()
+        .collect();
+    effects::correct_verdicts(all.iter_mut().map(|effect| &mut effect.comparison));
+    all
 }
 
 /// Whether the `points` have numbers for a setting.
@@ -90,25 +92,23 @@ pub(super) fn curve_effects<'c>(
     let curve = Curve {
         setting: setting.name().replace('-', " "),
         metric: metric.header(),
+        unit: metric.unit(),
         // Each comparison gets the label of its own two points.
         label: String::new(),
         is_numeric: is_numeric(setting, points),
-        marked_points: Vec::new(),
         points: (0..points.len())
             .map(|at| point(usable_group(at), setting, metric))
             .collect(),
     };
     let divide = |from, to| ratio(usable_group(to), usable_group(from), metric);
     let comparisons = if context.swept().map(|varied| varied.setting).eq([setting]) {
-        curve.comparisons_of_every_value(divide)
+        curve.comparisons_of_every_value(&divide)
     } else {
-        curve.comparisons(divide)
+        curve.comparisons(&divide)
     };
     let effects = comparisons.into_iter().map(|mut comparison| {
-        let baseline = points[comparison.from];
-        let changed = points[comparison.to];
-        comparison.curve.label = conditions(context, setting, [baseline, changed], points);
-        let sides = [baseline, changed];
+        let sides = [points[comparison.from], points[comparison.to]];
+        comparison.curve.label = conditions(context, setting, sides, points);
         comparison.doubts = match metric {
             Metric::ElectionTime => sides.map(cells::election_doubts).concat(),
             _ => cells::doubts(&sides),
@@ -122,8 +122,7 @@ pub(super) fn curve_effects<'c>(
         Effect {
             comparison,
             metric,
-            baseline,
-            changed,
+            sides,
         }
     });
     effects.collect()
@@ -182,7 +181,7 @@ fn gap_difference(changed: &Group<'_>, baseline: &Group<'_>) -> Option<Differenc
 }
 
 /// A value that is unknown or only a bound becomes 0, which has no ratio.
-fn point(group: &Group<'_>, setting: Setting, metric: Metric) -> (String, f64) {
+fn point(group: &Group<'_>, setting: Setting, metric: Metric) -> Point {
     let measured = group.measure(ALL, metric);
     let value = match measured.pooled.known() {
         _ if is_unjudged(group, metric) => {
@@ -191,7 +190,11 @@ fn point(group: &Group<'_>, setting: Setting, metric: Metric) -> (String, f64) {
         Some(estimate) if !measured.is_lower_bound => estimate.value,
         _ => 0.0,
     };
-    (setting.amount(group.config()), value)
+    Point {
+        label: setting.amount(group.config()),
+        value,
+        is_marked: false,
+    }
 }
 
 /// Returns the comparisons of all varied settings.
@@ -218,33 +221,25 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let results = Results::new(context);
     let view = View::new(&results, command_paths(context));
     let mut commands = Vec::new();
-    let mut comparisons = Vec::new();
+    let mut shown = Vec::new();
     let mut in_files = Vec::new();
     for setting in context.varied.iter().map(|varied| varied.setting) {
         let effects = setting_effects(context, setting);
-        let baseline = |effect: &Effect<'_>| Results::spelled(effect.baseline, setting);
+        let baseline = |effect: &Effect<'_>| Results::spelled(effect.sides[0], setting);
         for same_baseline in grouped_by(&effects, |effect| baseline(effect)) {
-            let layout = TableLayout {
-                metrics: distinct(same_baseline.iter().map(|effect| effect.metric.name())),
-                ..TableLayout::default()
-            };
+            let metrics = distinct(same_baseline.iter().map(|effect| effect.metric.name()));
             let relative = view.relative_to(setting.name(), &baseline(same_baseline[0]));
-            commands.push(relative.table_command(&layout));
+            commands.push(relative.metrics_command(metrics));
         }
-        let shown: Vec<Comparison> = effects
-            .into_iter()
-            .map(|effect| effect.comparison)
-            .collect();
-        if setting == Setting::System {
-            // ⚠ Programs and write-ups refer to the rows whose baseline is the first of the curve.
-            let kept = effects_along(context, setting, &context.curves_of(setting));
-            in_files.extend(kept.into_iter().map(|effect| effect.comparison));
-        } else {
-            in_files.extend_from_slice(&shown);
-        }
-        comparisons.extend(shown);
+        shown.extend(effects.iter().map(|effect| effect.comparison.clone()));
+        // ⚠ Programs and write-ups refer to the rows whose baseline is the first of the curve.
+        let kept = match setting {
+            Setting::System => effects_along(context, setting, &context.curves_of(setting)),
+            _ => effects,
+        };
+        in_files.extend(kept.into_iter().map(|effect| effect.comparison));
     }
-    let mut table = effects::table_after(&in_files, &comparisons);
+    let mut table = effects::table_after(&in_files, &shown);
     table.command = commands.join("\n");
     table
 }

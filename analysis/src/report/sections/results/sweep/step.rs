@@ -1,5 +1,7 @@
 //! Chooses the two configurations that a finding on a setting compares.
 
+use std::iter::zip;
+
 use telegraft_formats::settings::Setting;
 
 use super::effects::{Effect, curve_effects, is_numeric, setting_effects};
@@ -16,8 +18,7 @@ use crate::lists::{listed, present, text_if, up_to};
 use crate::report::sections::finding::{Content, Extreme, Finding, Marks, Reading, Step};
 use crate::report::sections::finding::{MAX_NAMED, MAX_READINGS, names, qualifiers};
 use crate::report::wording::context::{Context, keep_first_directory};
-use crate::report::wording::effects::change::MetricChange;
-use crate::report::wording::effects::{self, Comparison, Verdict};
+use crate::report::wording::effects::{self, Verdict};
 use crate::stats::Better;
 
 /// A finding has the p99 latency if that grows this many times as much as the p50.
@@ -42,21 +43,18 @@ pub(super) fn largest(context: &Context<'_>, setting: Setting) -> Option<Finding
 /// and the others follow without a ratio.
 pub(crate) fn end_to_end(context: &Context<'_>, setting: Setting) -> Option<Finding> {
     let effects = Effects::new(context, setting);
-    end_to_end_among(
-        &effects,
-        &effects.candidates(),
-        "where the effect is largest",
-    )
+    let reason = "where the effect is largest";
+    end_to_end_among(&effects, &effects.candidates(), reason)
 }
 
 /// Compares the systems in the main configurations. Faults have their own finding.
 pub(crate) fn systems_without_faults(context: &Context<'_>) -> Option<Finding> {
     let effects = Effects::new(context, Setting::System);
     let mut candidates = effects.candidates();
-    candidates.retain(|effect| !effect.baseline.has_faults());
+    candidates.retain(|effect| !effect.baseline().has_faults());
     let main = context.main_closed_loops();
     prefer(&mut candidates, |effect| {
-        main.contains(&effect.baseline) || main.contains(&effect.changed)
+        effect.sides.iter().any(|side| main.contains(side))
     });
     end_to_end_among(&effects, &candidates, "")
 }
@@ -79,7 +77,7 @@ fn end_to_end_among<'c>(
 
     let between_ends = effects.between_ends(largest, &points);
     let leading = between_ends.as_ref().unwrap_or(largest);
-    let ends = [leading.baseline, leading.changed];
+    let ends = leading.sides;
     // The latency of an overloaded open loop only grows with the duration of its run.
     let has_latency =
         leading.metric == Metric::AchievedPerS && !ends.iter().any(|end| end.is_overloaded());
@@ -176,16 +174,9 @@ fn anchor(setting: Setting) -> &'static str {
     }
 }
 
-fn comparisons<'e>(effects: impl IntoIterator<Item = &'e Effect<'e>>) -> Vec<Comparison> {
-    let effects = effects.into_iter();
-    effects.map(|effect| effect.comparison.clone()).collect()
-}
-
 fn largest_of<'e, 'c>(candidates: &[&'e Effect<'c>]) -> Option<&'e Effect<'c>> {
-    let rows = comparisons(candidates.iter().copied());
-    let (largest, _) = effects::largest(&rows)?;
-    let index = rows.iter().position(|row| std::ptr::eq(row, largest))?;
-    Some(candidates[index])
+    let rows = candidates.iter().map(|effect| &effect.comparison);
+    Some(candidates[effects::largest(rows)?])
 }
 
 /// Keeps only the preferred items, if there are any.
@@ -196,8 +187,12 @@ fn prefer<T>(items: &mut Vec<T>, is_preferred: impl Fn(&T) -> bool) {
 }
 
 impl<'c> Effect<'c> {
+    fn baseline(&self) -> &'c Group<'c> {
+        self.sides[0]
+    }
+
     fn lies_on(&self, curve: &[&Group<'c>]) -> bool {
-        curve.contains(&self.baseline) && curve.contains(&self.changed)
+        self.sides.iter().all(|side| curve.contains(side))
     }
 }
 
@@ -215,45 +210,54 @@ impl<'c> Effects<'c> {
     fn candidates(&self) -> Vec<&Effect<'c>> {
         let mut candidates: Vec<&Effect<'c>> = self.all.iter().collect();
         let has_subject = |effect: &&Effect<'c>| {
-            self.context.is_subject(effect.baseline) || self.context.is_subject(effect.changed)
+            effect
+                .sides
+                .iter()
+                .any(|side| self.context.is_subject(side))
         };
         // ⚠ Another system's result must not stand in for that of a user's program.
         if self.context.data.subject.is_program() {
             candidates.retain(has_subject);
             // The program's code may have changed between its directories.
             candidates = keep_first_directory(candidates, |effect| {
-                effect.baseline.directory().max(effect.changed.directory())
+                effect.sides[0].directory().max(effect.sides[1].directory())
             });
         }
         prefer(&mut candidates, has_subject);
         // The first directory's machine and build count, as they do for the macros.
-        let baselines = candidates.iter().map(|effect| effect.baseline);
+        let baselines = candidates.iter().map(|effect| effect.baseline());
         if let Some(first) = baselines.min_by_key(|baseline| baseline.directory()) {
             candidates.retain(|effect| {
-                effect.baseline.directory() == first.directory()
-                    || effect.baseline.runs[0].machine_and_build == first.runs[0].machine_and_build
+                effect.baseline().directory() == first.directory()
+                    || effect.baseline().runs[0].machine_and_build
+                        == first.runs[0].machine_and_build
             });
         }
         prefer(&mut candidates, |effect| {
-            effect.metric != Metric::AchievedPerS || !effect.baseline.is_open()
+            effect.metric != Metric::AchievedPerS || !effect.baseline().is_open()
         });
         candidates
     }
 
+    /// If the table of effects has the same comparison, its verdict holds.
     fn compare(&self, sides: [&'c Group<'c>; 2], metric: Metric) -> Option<Effect<'c>> {
-        let effect = curve_effects(self.context, self.setting, metric, &sides).pop()?;
+        let mut effect = curve_effects(self.context, self.setting, metric, &sides).pop()?;
+        let mut rows = self.all.iter();
+        if let Some(row) = rows.find(|row| row.metric == metric && row.sides == sides) {
+            effect.comparison.verdict = row.comparison.verdict;
+        }
         effect.comparison.is_quotable().then_some(effect)
     }
 
     /// Compares the first and the last of the `points` of an effect that have a value.
     fn between_ends(&self, effect: &Effect<'c>, points: &[&'c Group<'c>]) -> Option<Effect<'c>> {
         let curve = &effect.comparison.curve;
-        if !curve.is_numeric {
-            return None;
+        match curve.points_with_ratios()[..] {
+            [first, .., last] if curve.is_numeric => {
+                self.compare([points[first], points[last]], effect.metric)
+            }
+            _ => None,
         }
-        let mut known = (0..points.len()).filter(|at| curve.value(*at) > 0.0);
-        let ends = [known.next()?, known.next_back()?];
-        self.compare(ends.map(|at| points[at]), effect.metric)
     }
 
     /// Returns the values without an order that the `compared` effects leave out: those among the
@@ -278,7 +282,7 @@ impl<'c> Effects<'c> {
             for varied in swept {
                 let mut curves = self.context.curves(varied);
                 curves.retain(|curve| {
-                    curve.contains(&leading.changed) && lists_each(varied.setting, curve)
+                    curve.contains(&leading.sides[1]) && lists_each(varied.setting, curve)
                 });
                 for point in curves.concat() {
                     let side = self.phrase(point);
@@ -289,7 +293,7 @@ impl<'c> Effects<'c> {
         }
         labelled
             .into_iter()
-            .filter(|(point, _)| ![leading.baseline, leading.changed].contains(point))
+            .filter(|(point, _)| !leading.sides.contains(point))
             .map(|(point, label)| (point, readings(point, compared, &label)))
             .filter(|(_, readings)| !readings.is_empty())
             .collect()
@@ -314,24 +318,24 @@ impl<'c> Effects<'c> {
         let (farthest, _) = scored.max_by(|(_, a), (_, b)| a.total_cmp(b))?;
         let is_exceeded = |side: &'c Group<'c>| {
             let change = self.compare([side, farthest], step.metric);
-            let change = change.map(|effect| self.change(&effect));
+            let change = change.map(|effect| effect.comparison.change());
             change.is_some_and(|change| {
                 change.verdict == Verdict::Significant && sign * change.ratio.value.ln() > 0.0
             })
         };
-        (is_exceeded(step.baseline) && is_exceeded(step.changed)).then_some(farthest)
+        step.sides.into_iter().all(is_exceeded).then_some(farthest)
     }
 
     /// Returns the effect on the p99 latency, if the effect on the `median` would hide it.
     fn growing_tail(&self, median: &Effect<'c>) -> Option<Effect<'c>> {
-        let sides = [median.baseline, median.changed];
+        let sides = median.sides;
         let is_sparse = |side: &&Group<'_>| side.measure(ALL, Metric::P99).has_few_samples;
         if median.metric != Metric::P50 || sides.iter().any(is_sparse) {
             return None;
         }
         let tail = self.compare(sides, Metric::P99)?;
-        let change = self.change(&tail);
-        let threshold = MIN_TAIL_FACTOR * self.change(median).ratio.value.max(1.0);
+        let change = tail.comparison.change();
+        let threshold = MIN_TAIL_FACTOR * median.comparison.change().ratio.value.max(1.0);
         (change.verdict == Verdict::Significant && change.ratio.value >= threshold).then_some(tail)
     }
 
@@ -354,31 +358,18 @@ impl<'c> Effects<'c> {
         names::value(self.context, self.setting, group)
     }
 
-    /// If the table of effects has the same comparison, its verdict holds.
-    fn change(&self, effect: &Effect<'c>) -> MetricChange {
-        let is_same = |row: &Effect<'c>| {
-            (row.metric, row.baseline, row.changed)
-                == (effect.metric, effect.baseline, effect.changed)
-        };
-        let mut change = effect.comparison.change(effect.metric.unit());
-        if let Some(index) = self.all.iter().position(is_same) {
-            change.verdict = effects::verdict_at(&comparisons(&self.all), index);
-        }
-        change
-    }
-
     /// The `compared` effects have the same sides.
     fn step(&self, compared: &[&Effect<'c>]) -> Step {
-        let leading = compared[0];
-        let sides = [leading.baseline, leading.changed];
+        let sides = compared[0].sides;
         let settings = names::label_along(self.context, &sides, Some(self.setting));
-        let is_paired = share_directory(&leading.baseline.runs, &leading.changed.runs);
+        let is_paired = share_directory(&sides[0].runs, &sides[1].runs);
         let unpaired = text_if(!is_paired, "across directories");
+        let changes = compared.iter().map(|effect| effect.comparison.change());
         Step {
             setting: self.setting,
             sides: sides.map(|group| self.phrase(group)),
             conditions: join_non_empty([settings, unpaired], ", "),
-            changes: compared.iter().map(|effect| self.change(effect)).collect(),
+            changes: changes.collect(),
             others: Vec::new(),
             extremes: Vec::new(),
             saturation: None,
@@ -388,13 +379,13 @@ impl<'c> Effects<'c> {
     /// Adds the caveats to a step, which also quotes the `further` configurations.
     fn finding(&self, step: Step, compared: &[&Effect<'c>], further: &[&'c Group<'c>]) -> Finding {
         let leading = compared[0];
-        let quoted = [&[leading.baseline, leading.changed], further].concat();
+        let quoted = [&leading.sides, further].concat();
         let mut caveats = Vec::new();
         if leading.metric == Metric::Outage {
-            let sides = [leading.baseline, leading.changed];
-            caveats.extend(failover::early_leaders(
-                step.sides.clone().into_iter().zip(sides),
-            ));
+            caveats.extend(failover::early_leaders(zip(
+                step.sides.clone(),
+                leading.sides,
+            )));
         }
         let metrics: Vec<Metric> = compared.iter().map(|effect| effect.metric).collect();
         let mut named = vec![self.setting];
