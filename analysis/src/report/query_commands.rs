@@ -5,7 +5,8 @@ use super::query::dataset::{Dataset, same_name};
 use super::query::results::{OP, Results, Review, Split, TRIAL};
 use super::query::selection::Selection;
 use super::query::{
-    Output, PlotFormat, PlotLayout, Query, QueryError, TableFormat, TableLayout, plot, table,
+    Filter, Output, PlotFormat, PlotLayout, Query, QueryError, TableFormat, TableLayout, plot,
+    table,
 };
 use super::sections::{summary, warnings};
 use super::user_table::{self, UserDataset};
@@ -17,18 +18,32 @@ use crate::report::output::table::latex::escape::lacks_glyph;
 const GLYPH_WARNING: &str = "⚠ The table has characters that pdfLaTeX may lack, such as Greek or Cyrillic letters. \
     Letters are transliterated, and other characters are written as code points (U+).";
 
+/// What an output needs from the rows.
+#[derive(Default)]
+struct Needs<'a> {
+    /// The names of the dimensions whose values the output keeps apart.
+    settings: Vec<String>,
+    /// Names a setting or a metric.
+    x_axis: Option<&'a str>,
+    is_over_time: bool,
+    is_for_programs: bool,
+}
+
 impl Query {
     /// Lists the settings with their values, and the metrics.
     pub fn list(&self) -> Result<Output, QueryError> {
-        let split = self.split_by(&self.settings(&[OP.to_owned()]));
-        self.select(&self.settings(&[]), None, split, true, |selection| {
-            let mut list = selection.list();
-            if self.choices.is_none() {
-                list +=
-                    "\nFurther settings:\n  trial; role (leader, follower) for cpu and memory\n";
-            }
+        let mut needs = Needs {
+            is_for_programs: true,
+            ..Needs::default()
+        };
+        let mut further = "";
+        if self.choices.is_none() {
+            needs.settings.push(OP.to_owned());
+            further = "\nFurther settings:\n  trial; role (leader, follower) for cpu and memory\n";
+        }
+        self.select(needs, |selection| {
             Ok(Output {
-                bytes: list.into_bytes(),
+                bytes: (selection.list() + further).into_bytes(),
                 messages: Vec::new(),
             })
         })
@@ -45,103 +60,63 @@ impl Query {
         layout: &TableLayout,
         max_width: usize,
     ) -> Result<Output, QueryError> {
-        let settings = self.settings(&[&layout.rows[..], &layout.cols].concat());
-        let is_for_programs = layout.format.is_machine_readable();
-        self.select(
-            &settings,
-            None,
-            self.split_by(&settings),
-            is_for_programs,
-            |selection| {
-                let (table, mut messages) = table::build_with_messages(selection, layout)?;
-                let text = render(&table, layout, max_width);
-                if layout.format == TableFormat::Latex
-                    && table
-                        .for_readers()
-                        .markdown_with_caption()
-                        .chars()
-                        .any(lacks_glyph)
-                {
-                    messages.push(GLYPH_WARNING.to_owned());
-                }
-                Ok(Output {
-                    bytes: text.into_bytes(),
-                    messages,
-                })
-            },
-        )
+        let needs = Needs {
+            settings: [&layout.rows[..], &layout.cols].concat(),
+            is_for_programs: layout.format.is_machine_readable(),
+            ..Needs::default()
+        };
+        self.select(needs, |selection| {
+            let (table, mut messages) = table::build_with_messages(selection, layout)?;
+            if layout.format == TableFormat::Latex {
+                let text = table.for_readers().markdown_with_caption();
+                messages.extend(text.contains(lacks_glyph).then(|| GLYPH_WARNING.to_owned()));
+            }
+            let bytes = render(&table, layout, max_width).into_bytes();
+            Ok(Output { bytes, messages })
+        })
     }
 
     /// Draws a plot.
     pub fn plot(&self, layout: &PlotLayout) -> Result<Output, QueryError> {
-        let settings = self.settings(&[std::slice::from_ref(&layout.x), &layout.series].concat());
-        let split = self.split_by(&settings);
-        let is_for_programs = matches!(layout.format, PlotFormat::Json);
+        let mut needs = Needs {
+            settings: [std::slice::from_ref(&layout.x), &layout.series].concat(),
+            is_for_programs: matches!(layout.format, PlotFormat::Json),
+            ..Needs::default()
+        };
         if layout.cdf {
-            return self.select(&settings, None, split, is_for_programs, |selection| {
-                plot::cdf::draw(selection, layout)
-            });
+            return self.select(needs, |selection| plot::cdf::draw(selection, layout));
         }
         // In a user's file, `time` is a column like any other.
         if self.choices.is_none() && same_name(&layout.x, plot::time::TIME) {
-            return self.select(
-                &settings,
-                None,
-                split.over_time(),
-                is_for_programs,
-                |selection| plot::time::draw(selection, layout),
-            );
+            needs.is_over_time = true;
+            return self.select(needs, |selection| plot::time::draw(selection, layout));
         }
-        let draw = |selection: Selection<'_>| plot::sweep::draw(selection, layout);
         if layout.allows_metric_as_x() {
-            self.select(
-                &self.settings(&layout.series),
-                Some(&layout.x),
-                split,
-                is_for_programs,
-                draw,
-            )
-        } else {
-            self.select(&settings, None, split, is_for_programs, draw)
+            needs.settings.remove(0);
+            needs.x_axis = Some(&layout.x);
         }
+        self.select(needs, |selection| plot::sweep::draw(selection, layout))
     }
 
-    /// Returns the names of the dimensions whose values the output keeps apart.
-    fn settings(&self, in_layout: &[String]) -> Vec<String> {
-        let references = self.relative_to.iter().map(|filter| &filter.setting);
-        references.chain(in_layout).cloned().collect()
-    }
-
-    /// Decides how configurations are split into rows.
-    fn split_by(&self, settings: &[String]) -> Split {
-        let filtered = self.filters.iter().map(|filter| &filter.setting);
-        let names: Vec<&str> = filtered.chain(settings).map(String::as_str).collect();
-        Split::by(&names)
-    }
-
-    /// `x_axis` names a setting or a metric.
     fn select(
         &self,
-        settings: &[String],
-        x_axis: Option<&str>,
-        split: Split,
-        is_for_programs: bool,
+        needs: Needs<'_>,
         arrange: impl FnOnce(Selection<'_>) -> Result<Output, QueryError>,
     ) -> Result<Output, QueryError> {
+        let references = self.relative_to.iter().map(|filter| filter.setting.clone());
+        let settings: Vec<String> = references.chain(needs.settings).collect();
         if let Some(choices) = &self.choices {
             let mut choices = choices.clone();
-            choices.settings = settings.to_vec();
-            choices.x_axis = x_axis.map(str::to_owned);
-            for filter in &self.filters {
-                choices
-                    .filters
-                    .push((filter.setting.clone(), filter.values.clone()));
+            choices.settings = settings;
+            choices.x_axis = needs.x_axis.map(str::to_owned);
+            for Filter { setting, values } in self.filters.clone() {
+                choices.filters.push((setting, values));
             }
             let table = user_table::read(&self.paths, &choices)?;
-            let dataset = UserDataset::new(&table).for_programs(is_for_programs);
+            let dataset = UserDataset::new(&table).for_programs(needs.is_for_programs);
             return arrange(Selection::new(&dataset, &dataset.dimensions(), self)?);
         }
-        let read = if split.is_over_time {
+        let read = if needs.is_over_time {
             Data::read_with_seconds
         } else {
             Data::read
@@ -155,19 +130,19 @@ impl Query {
             verdict: verdict.headline,
             warn: warnings::marked_sentences,
         };
+        let shown = settings.iter().map(String::as_str).chain(needs.x_axis);
+        let filtered = self.filters.iter().map(|filter| filter.setting.as_str());
+        let mut split = Split::by(&filtered.chain(shown.clone()).collect::<Vec<_>>());
+        split.is_over_time = needs.is_over_time;
         let mut dataset = Results::split(&context, split);
         // A filter on the trials only selects them, but a plot over time has a line for each.
-        let is_trial = |name: &str| same_name(name, TRIAL);
-        let shows_trials =
-            settings.iter().any(|name| is_trial(name)) || x_axis.is_some_and(is_trial);
-        if self.filters.iter().any(|filter| is_trial(&filter.setting))
-            && !shows_trials
-            && !split.is_over_time
-        {
+        let shows_trials = shown.clone().any(|name| same_name(name, TRIAL));
+        if split.by_trial && !shows_trials && !split.is_over_time {
             let trials = Selection::new(&dataset, &dataset.dimensions(), self)?.trials();
-            dataset = Results::split(&context, split.without_trials()).only_trials(&trials);
+            split.by_trial = false;
+            dataset = Results::split(&context, split).only_trials(&trials);
         }
-        let dataset = dataset.with_review(review).for_programs(is_for_programs);
+        let dataset = dataset.standalone(review, needs.is_for_programs);
         arrange(Selection::new(&dataset, &dataset.dimensions(), self)?)
     }
 }

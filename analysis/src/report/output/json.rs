@@ -11,7 +11,7 @@ use crate::groups::group::Group;
 use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::op::Op;
-use crate::input::run::{PER_MILLE, Run};
+use crate::input::run::PER_MILLE;
 use crate::report::document::{Document, Table, Text};
 use crate::report::sections::summary::{Milliseconds, Summary};
 use crate::report::wording::context::Context;
@@ -26,8 +26,8 @@ struct ReportJson<'a> {
     directories: Vec<DirectoryJson<'a>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     experiments: Vec<ExperimentJson<'a>>,
-    runs: Vec<InExperiment<'a, RunJson<'a>>>,
-    configurations: Vec<InExperiment<'a, ConfigurationJson<'a>>>,
+    runs: Vec<RunJson<'a>>,
+    configurations: Vec<ConfigurationJson<'a>>,
     summary: &'a Summary,
     peaks: Vec<Value>,
     effects: Vec<Value>,
@@ -51,15 +51,6 @@ struct ExperimentJson<'a> {
     findings: &'a [String],
 }
 
-/// An object with the name of its experiment, if the report has several.
-#[derive(Debug, Serialize)]
-struct InExperiment<'a, T> {
-    #[serde(flatten)]
-    object: T,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    experiment: Option<&'a str>,
-}
-
 #[derive(Debug, Serialize)]
 struct RunJson<'a> {
     name: &'a str,
@@ -68,6 +59,9 @@ struct RunJson<'a> {
     verdict: String,
     /// The rows of runs.csv; empty fields are null.
     operations: Vec<Value>,
+    /// Only a report of several experiments names it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    experiment: Option<&'a str>,
 }
 
 #[derive(Debug, Serialize)]
@@ -80,6 +74,9 @@ struct ConfigurationJson<'a> {
     runs: Vec<&'a str>,
     valid_runs: usize,
     operations: Vec<OperationJson<'a>>,
+    /// Only a report of several experiments names it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    experiment: Option<&'a str>,
 }
 
 #[derive(Debug, Serialize)]
@@ -130,6 +127,7 @@ pub(crate) fn report_json(
     });
     let tables = document.tables().into_iter();
     let tables: Vec<Table> = tables.map(Table::with_aliases).collect();
+    let named_tables = tables.iter().map(|one| (one.name.clone(), one.json()));
     let figures = document.figures();
     let figures = figures.iter().map(|figure| FigureJson {
         name: &figure.name,
@@ -157,12 +155,7 @@ pub(crate) fn report_json(
         peaks: Vec::new(),
         effects: Vec::new(),
         findings: OrderedMap(findings.collect()),
-        tables: OrderedMap(
-            tables
-                .iter()
-                .map(|table| (table.name.clone(), table.json()))
-                .collect(),
-        ),
+        tables: OrderedMap(named_tables.collect()),
         figures: figures.collect(),
         problems: data.problems.iter().map(ToString::to_string).collect(),
     };
@@ -184,32 +177,32 @@ impl<'a> ReportJson<'a> {
                 directories: data.sources.iter().map(|source| &*source.name).collect(),
                 findings: one.findings,
             }));
-        let runs = data.runs.iter().map(|run| run_json(data, run));
-        self.runs
-            .extend(runs.map(|object| InExperiment { object, experiment }));
+        self.runs.extend(data.runs.iter().map(|run| RunJson {
+            name: &run.name,
+            directory: data.source_of(run),
+            valid: run.valid(),
+            verdict: run.verdict(),
+            operations: run.rows.iter().map(run_line_json).collect(),
+            experiment,
+        }));
         let earlier = self.configurations.len();
         let index = |wanted: &Group<'_>| {
             let position = groups.iter().position(|group| group == wanted);
             position.map(|at| earlier + at)
         };
-        let configurations = groups.iter().map(configuration);
-        self.configurations
-            .extend(configurations.map(|object| InExperiment { object, experiment }));
-        self.peaks
-            .extend(peaks(groups).iter().map(|peak| peak_json(peak, index)));
+        for group in groups {
+            self.configurations.push(configuration(group, experiment));
+        }
+        for Peak { group, throughput } in peaks(groups) {
+            let peak = json!({"configuration": index(group), "ops_per_s": throughput.value});
+            self.peaks.push(peak);
+        }
         for varied in &context.varied {
             let effects = context.effects(varied.setting);
             self.effects
                 .extend(effects.iter().map(|effect| effect_json(effect, index)));
         }
     }
-}
-
-fn peak_json(peak: &Peak<'_>, index: impl Fn(&Group<'_>) -> Option<usize>) -> Value {
-    json!({
-        "configuration": index(peak.group),
-        "ops_per_s": peak.throughput.value,
-    })
 }
 
 fn effect_json(effect: &Effect<'_>, index: impl Fn(&Group<'_>) -> Option<usize>) -> Value {
@@ -228,16 +221,6 @@ fn effect_json(effect: &Effect<'_>, index: impl Fn(&Group<'_>) -> Option<usize>)
         "smallest": step(&effect.smallest),
         "dependent": effect.is_dependent,
     })
-}
-
-fn run_json<'a>(data: &'a Data, run: &'a Run) -> RunJson<'a> {
-    RunJson {
-        name: &run.name,
-        directory: data.source_of(run),
-        valid: run.valid(),
-        verdict: run.verdict(),
-        operations: run.rows.iter().map(run_line_json).collect(),
-    }
 }
 
 /// Converts a line of `runs.csv` with all its columns.
@@ -265,7 +248,7 @@ fn row_json<T: Serialize>(row: &T) -> Value {
     value
 }
 
-fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
+fn configuration<'a>(group: &Group<'a>, experiment: Option<&'a str>) -> ConfigurationJson<'a> {
     let row = group.config();
     let operation = |op: &'a Op| OperationJson {
         op: op.as_str(),
@@ -299,6 +282,7 @@ fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
         runs: group.runs.iter().map(|run| run.name.as_str()).collect(),
         valid_runs: group.runs.iter().filter(|run| run.valid()).count(),
         operations: group.operations().into_iter().map(operation).collect(),
+        experiment,
     }
 }
 

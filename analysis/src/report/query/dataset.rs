@@ -68,20 +68,14 @@ pub(crate) trait Dataset {
         true
     }
 
-    /// Groups the rows that differ only in the outcome of their requests.
-    fn outcome_groups(&self, rows: &[Row]) -> Vec<Vec<Row>> {
-        rows.iter().map(|row| vec![*row]).collect()
-    }
-
-    /// Whether a dimension has or describes the outcome of a request.
-    fn is_outcome(&self, _dimension: &Dimension) -> bool {
+    /// Whether the rows that differ only in the outcome of their requests share a metric.
+    fn is_shared_by_outcomes(&self, _metric: &MetricInfo) -> bool {
         false
     }
 
-    /// If all outcomes of a configuration share a metric, returns one of the `rows` for each
-    /// configuration. A plot draws the metric only there.
-    fn representatives(&self, _rows: &[Row], _metric: &MetricInfo) -> Option<Vec<Row>> {
-        None
+    /// Counts the successful requests of a log's row.
+    fn successes(&self, _row: Row) -> usize {
+        0
     }
 
     /// Says why a row that lacks a metric has no value, if it has the raw data.
@@ -143,6 +137,8 @@ pub(crate) struct Dimension {
     /// The name of a column or an axis, with the unit. The command line accepts it too.
     pub(crate) header: String,
     pub(crate) kind: DimensionKind,
+    /// Whether it has or describes the outcome of a request.
+    pub(crate) is_outcome: bool,
     /// The setting of `bench`, whose parser reads the values.
     pub(crate) setting: Option<Setting>,
     /// The value in each row; `None` if the row has no such setting.
@@ -302,8 +298,6 @@ pub(crate) struct Annotations {
     pub(crate) caption: Text,
     /// The number and length of the trials. It begins with a space.
     pub(crate) trials: Text,
-    /// A sentence with a command's operation and filters. It begins with a space.
-    pub(crate) scope: Text,
     /// The machine, or the constant columns of a user's table.
     pub(crate) conditions: String,
     /// The notes below a table.
@@ -375,9 +369,17 @@ impl Dimension {
         (self.setting.map(Key::Of)).or(is_workload.then_some(Key::Workload))
     }
 
+    pub(super) fn is_system(&self) -> bool {
+        self.setting == Some(Setting::System)
+    }
+
+    pub(super) fn own_label(&self, row: Row) -> Option<&str> {
+        self.levels[row].as_ref()?.label.as_deref()
+    }
+
     /// Returns a value as a cell or an axis shows it. A user's label stays as it was typed.
     pub(super) fn shown(&self, row: Row) -> Option<String> {
-        let label = self.levels[row].as_ref()?.label.clone();
+        let label = self.own_label(row).map(str::to_owned);
         label.or_else(|| self.stored(row))
     }
 
@@ -423,11 +425,8 @@ impl Dimension {
         });
         let as_number = text.parse().ok().map(SettingValue::Number);
         let parsed = as_setting.or(as_number);
-        let label = self.levels[row]
-            .as_ref()
-            .and_then(|level| level.label.as_deref());
         self.spelled(row) == text
-            || label == Some(text)
+            || self.own_label(row) == Some(text)
             || parsed.is_some_and(|value| self.value(row) == Some(&value))
     }
 

@@ -140,24 +140,16 @@ impl Selection<'_> {
         if !metrics.is_empty() && !metrics.iter().any(is_by_op) {
             annotations.operation = None;
         }
-        let scope = self.scope(annotations.operation.clone());
-        if !self.is_for_report && !scope.is_empty() {
-            annotations.scope = Text::plain(format!(" Selection: {scope}."));
-        }
-        let mut flagged = self.flagged(metrics);
         for &row in &self.rows {
             let flags = self.flags(row, metrics);
             annotations.doubts.extend(doubts(row, &flags, shown));
         }
-        flagged.retain(|value| value.flag.distortion().is_none());
-        for same_flag in grouped_by(flagged, |value| value.flag) {
+        for same_flag in grouped_by(self.flagged(metrics), |value| value.flag) {
             annotations
                 .notes
                 .push(flag_note(&same_flag, metrics.len(), shown));
         }
-        if let Some(note) = self.missing_reference_note() {
-            annotations.notes.push(note);
-        }
+        annotations.notes.extend(self.missing_reference_note());
         annotations
     }
 
@@ -177,11 +169,13 @@ impl Selection<'_> {
         readings.flat_map(|reading| reading.flags).collect()
     }
 
+    /// Returns the flags that are no distortions.
     fn flagged<'m>(&'m self, metrics: &'m [MetricInfo]) -> Vec<Flagged<'m>> {
         let mut flagged = Vec::new();
         for &row in &self.rows {
             for metric in metrics {
-                let flags = self.ratio_or_value(row, metric).unwrap_or_default().flags;
+                let mut flags = self.ratio_or_value(row, metric).unwrap_or_default().flags;
+                flags.retain(|flag| flag.distortion().is_none());
                 let metric = self.renames.metric_name(metric);
                 flagged.extend(flags.into_iter().map(|flag| Flagged { flag, row, metric }));
             }

@@ -80,7 +80,6 @@ impl Selection<'_> {
     /// Names the dimensions besides `changed` in which two rows differ. Two systems may differ in
     /// settings that one of them lacks.
     fn confounders(&self, row: Row, other: Row, changed: &Dimension) -> Vec<&str> {
-        let is_by_system = changed.setting == Some(Setting::System);
         // Another workload or directory is expected to bring its own definition.
         let is_by_definition = changed.setting.is_none() && changed.kind != DimensionKind::Plain;
         let may_differ = |dimension: &Dimension| {
@@ -89,7 +88,7 @@ impl Selection<'_> {
             dimension == changed
                 || dimension.kind == DimensionKind::Tiebreak
                 || is_by_definition && dimension.kind == DimensionKind::OfWorkload
-                || is_by_system && is_lacking
+                || changed.is_system() && is_lacking
                 || dimension.setting == Some(Setting::Variant)
                     && self.has_other_trial_length(row, other)
         };

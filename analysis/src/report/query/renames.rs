@@ -4,7 +4,9 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::command::shell_word;
-use super::dataset::{Annotations, Dimension, DimensionKind, MetricInfo, Row, partition};
+use super::dataset::{
+    Annotations, Dimension, DimensionKind, MetricInfo, Row, partition, with_unit,
+};
 use super::reference::References;
 use super::selection::Selection;
 use super::table::{self, Arrangement};
@@ -143,12 +145,8 @@ impl<'a> Candidate<'a> {
         })
     }
 
-    fn with_unit(&self) -> String {
-        self.shown.clone() + &text_if(!self.unit.is_empty(), format!(" ({})", self.unit))
-    }
-
     fn fit(&self, old: &str) -> Option<Fit> {
-        let is_as_shown = old == self.shown || old == self.with_unit();
+        let is_as_shown = old == self.shown || old == with_unit(&self.shown, self.unit);
         let is_other_spelling = old == self.full_name
             || self.other_names.iter().any(|name| name == old)
             || (self.value).is_some_and(|(dimension, row)| dimension.matches(row, old));
@@ -175,7 +173,7 @@ impl<'a> Candidate<'a> {
         Renamed {
             target: self.target.clone(),
             new: new.to_owned(),
-            keeps_unit: old != self.with_unit(),
+            keeps_unit: old != with_unit(&self.shown, self.unit),
             identifier: is_identifier.then(|| self.shown.clone()),
         }
     }
@@ -377,7 +375,7 @@ impl Renames {
             return dimension.header.clone();
         };
         let (_, unit) = split_unit(&dimension.header);
-        renamed.new.clone() + &text_if(renamed.keeps_unit && !unit.is_empty(), format!(" ({unit})"))
+        with_unit(&renamed.new, &text_if(renamed.keeps_unit, unit))
     }
 
     pub(super) fn metric_name<'n>(&'n self, metric: &'n MetricInfo) -> &'n str {

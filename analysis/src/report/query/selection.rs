@@ -52,16 +52,11 @@ fn unknown_name_error(kind: &str, given: &str, valid: Vec<String>) -> QueryError
 /// Returns a row's value in each dimension; `None` if it is missing or the default. Clients and
 /// rate always keep their value.
 fn non_default_values<'d>(row: Row, dimensions: &[&'d Dimension]) -> Vec<Option<&'d str>> {
-    let mut values = Vec::new();
-    for &dimension in dimensions {
-        values.push(match &dimension.levels[row] {
-            Some(level) if !level.is_default || dimension.kind == DimensionKind::Load => {
-                Some(level.spelled.as_str())
-            }
-            _ => None,
-        });
-    }
-    values
+    let value = |dimension: &&'d Dimension| {
+        let level = dimension.levels[row].as_ref()?;
+        (!level.is_default || dimension.kind == DimensionKind::Load).then_some(&*level.spelled)
+    };
+    dimensions.iter().map(value).collect()
 }
 
 impl<'a> Selection<'a> {
@@ -211,12 +206,6 @@ impl<'a> Selection<'a> {
             .ok_or_else(|| unknown_name_error("setting", name, valid.collect()))
     }
 
-    fn applies(&self, metric: &MetricInfo) -> bool {
-        self.rows
-            .iter()
-            .any(|row| self.read(*row, metric).is_some())
-    }
-
     pub(super) fn has_value(&self, row: Row, metric: &MetricInfo) -> bool {
         self.read(row, metric)
             .is_some_and(|reading| !reading.is_lacking())
@@ -283,18 +272,16 @@ impl<'a> Selection<'a> {
     }
 
     pub(super) fn unknown_metric(&self, name: &str) -> QueryError {
-        match self.dataset.metrics_limited_by() {
-            Some(dimension) => QueryError::Conflict(format!(
+        if let Some(dimension) = self.dataset.metrics_limited_by() {
+            return QueryError::Conflict(format!(
                 "{name:?} is not measured by {dimension}. Leave out {dimension}, or choose from: {}",
                 self.metric_names().join(", ")
-            )),
-            None => {
-                let error = unknown_name_error("metric", name, self.metric_names());
-                match self.dataset.missing_metric_advice(name, &self.rows) {
-                    Some(advice) => QueryError::Conflict(format!("{error}. {advice}")),
-                    None => error,
-                }
-            }
+            ));
+        }
+        let error = unknown_name_error("metric", name, self.metric_names());
+        match self.dataset.missing_metric_advice(name, &self.rows) {
+            Some(advice) => QueryError::Conflict(format!("{error}. {advice}")),
+            None => error,
         }
     }
 
@@ -307,7 +294,12 @@ impl<'a> Selection<'a> {
         let mut metrics = Vec::new();
         if names.is_empty() {
             metrics = self.dataset.metrics();
-            metrics.retain(|metric| metric.is_default && self.applies(metric));
+            let applies = |metric: &MetricInfo| {
+                self.rows
+                    .iter()
+                    .any(|row| self.read(*row, metric).is_some())
+            };
+            metrics.retain(|metric| metric.is_default && applies(metric));
         }
         for name in names {
             let metric = self
@@ -347,7 +339,7 @@ impl<'a> Selection<'a> {
         Ok(metrics)
     }
 
-    fn has_only_elections(&self) -> bool {
+    pub(super) fn has_only_elections(&self) -> bool {
         let is_election = |(_, op): (_, &Op)| op.as_str() == ELECTION;
         let mut runs = self.rows.iter().map(|row| self.dataset.run(*row));
         runs.all(|run| run.is_some_and(is_election))
@@ -379,10 +371,7 @@ impl<'a> Selection<'a> {
     pub(super) fn varies(&self, dimension: &Dimension) -> bool {
         let mut values = self.rows.iter().filter_map(|row| dimension.value(*row));
         let first = values.next();
-        let system = self
-            .dimensions
-            .iter()
-            .find(|other| other.setting == Some(Setting::System));
+        let system = self.dimensions.iter().find(|other| other.is_system());
         values.any(|value| Some(value) != first)
             || !dimension.follows_from(system.as_slice(), &self.rows)
     }
@@ -408,7 +397,7 @@ impl<'a> Selection<'a> {
         let mut candidates: Vec<&Dimension> = self.dimensions.iter().collect();
         candidates.retain(|dimension| !chosen.contains(dimension));
         if self.pools_outcomes {
-            candidates.retain(|dimension| !self.dataset.is_outcome(dimension));
+            candidates.retain(|dimension| !dimension.is_outcome);
         }
         candidates.sort_by_key(|dimension| last.iter().position(|kind| *kind == dimension.kind));
         let mut all = chosen.to_vec();
@@ -478,9 +467,7 @@ impl<'a> Selection<'a> {
     pub(super) fn lines(&self, by: &[&Dimension], across: &[&Dimension]) -> Vec<Vec<Row>> {
         let exact = partition(&self.rows, by);
         let merged = grouped_by(exact.concat(), |row| non_default_values(*row, by));
-        let is_across_systems = across
-            .iter()
-            .any(|dimension| dimension.setting == Some(Setting::System));
+        let is_across_systems = across.iter().any(|dimension| dimension.is_system());
         let has_no_collisions = |line: &Vec<Row>| partition(line, across).len() == line.len();
         if is_across_systems && merged.iter().all(has_no_collisions) {
             merged
@@ -489,11 +476,27 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// Keeps one row for each configuration, if its outcomes share all of the `metrics`.
+    /// Groups the rows that differ only in the outcome of their requests.
+    pub(super) fn outcome_groups(&self) -> Vec<Vec<Row>> {
+        let settings = self.dimensions.iter().filter(|one| !one.is_outcome);
+        grouped_by(self.rows.clone(), |row| {
+            let values = settings.clone().map(|setting| setting.spelled(*row));
+            values.collect::<Vec<_>>()
+        })
+    }
+
+    /// If the outcomes of a configuration share all of the `metrics`, keeps only its row with the
+    /// most successes.
     pub(super) fn pool_outcomes(&mut self, metrics: &[MetricInfo]) {
-        let representatives = |metric| self.dataset.representatives(&self.rows, metric);
-        let of_each: Option<Vec<Vec<Row>>> = metrics.iter().map(representatives).collect();
-        if let Some(kept) = of_each.and_then(|mut lists| lists.pop()) {
+        let dataset = self.dataset;
+        if metrics.iter().all(|one| dataset.is_shared_by_outcomes(one)) {
+            let representative =
+                |rows: Vec<Row>| rows.into_iter().max_by_key(|row| dataset.successes(*row));
+            let kept: Vec<Row> = self
+                .outcome_groups()
+                .into_iter()
+                .filter_map(representative)
+                .collect();
             let others = self.rows.iter().filter(|row| !kept.contains(row));
             self.undrawn_rows.extend(others);
             self.rows = kept;

@@ -104,14 +104,10 @@ impl<'a> Arrangement<'a> {
     }
 }
 
-/// How the numbers of a column are rounded.
+/// What a column shows of a metric.
 #[derive(Clone, Copy, PartialEq)]
-enum Digits {
-    /// To three significant digits.
-    Measurement,
-    /// Never to tens or more, so that a count stays exact.
-    Count,
-    /// With enough digits to show whether a confidence interval excludes 1.
+enum Quantity {
+    Value,
     Ratio,
 }
 
@@ -172,13 +168,13 @@ pub(super) fn build(
     let column_dimensions = &column_dimensions[..];
     let shown = [&row_dimensions, column_dimensions].concat();
     let mut annotations = selection.annotate(&metrics, &shown);
-    let caption = annotations
-        .caption
-        .then(annotations.trials)
-        .then(annotations.scope);
-    if let Some(note) = selection.implied_values_note(&implied, column_dimensions) {
-        annotations.notes.push(note);
+    let mut caption = annotations.caption.then(annotations.trials);
+    let scope = selection.scope(annotations.operation.clone());
+    if !selection.is_for_report && !scope.is_empty() {
+        caption = caption.then(Text::plain(format!(" Selection: {scope}.")));
     }
+    let implied_values = selection.implied_values_note(&implied, column_dimensions);
+    annotations.notes.extend(implied_values);
     if let Some(reference) = selection.reference_label() {
         annotations.notes.push(Text::plain(format!("Ratios are relative to {reference}. A ratio that is estimated from trials can differ from the quotient of its cells.")));
     }
@@ -233,7 +229,7 @@ pub(super) fn build(
         flags: vec![Vec::new(); lines.len()],
     };
     // Plain cells do not carry their doubts.
-    if builder.is_machine_readable() {
+    if layout.format.is_machine_readable() {
         let notes = doubts::notes(&annotations.doubts);
         builder.table.notes.splice(..0, notes);
     }
@@ -332,7 +328,7 @@ impl Table {
 impl Builder<'_> {
     fn add_setting(&mut self, dimension: &Dimension, lines: &[Vec<Row>]) {
         let rows = || lines.iter().map(|line| line[0]);
-        let label = |row: Row| dimension.levels[row].as_ref()?.label.clone();
+        let label = |row: Row| dimension.own_label(row);
         let is_numeric = rows().all(|row| {
             label(row).is_none()
                 && (dimension.number(row).is_some() || dimension.value(row).is_none())
@@ -352,7 +348,7 @@ impl Builder<'_> {
         column.is_setting = true;
         let labels = rows().zip(&cells);
         column.labels = labels
-            .filter_map(|(row, cell)| Some((cell.shown(), label(row)?)))
+            .filter_map(|(row, cell)| Some((cell.shown(), label(row)?.to_owned())))
             .collect();
         self.table.append_column(column, cells);
     }
@@ -370,35 +366,15 @@ impl Builder<'_> {
         }
     }
 
-    fn is_machine_readable(&self) -> bool {
-        self.format.is_machine_readable()
-    }
-
     /// Adds the values of `rows`, one for each line, and their ratios.
     fn add_metric(&mut self, metric: &MetricInfo, key: &str, header: &str, rows: &[Option<Row>]) {
         let selection = self.selection;
         let unit = selection.renames.metric_unit(metric);
         let column = Column::owned_number(one_line(key), one_line(header), unit);
-        let digits = match metric.kind {
-            MetricKind::Count => Digits::Count,
-            MetricKind::Latency | MetricKind::Other => Digits::Measurement,
-        };
-        self.add_readings(
-            column.clone(),
-            metric,
-            rows,
-            |row| selection.read(row, metric),
-            digits,
-        );
-        if selection.reference_label().is_some() {
+        self.add_readings(column.clone(), metric, rows, Quantity::Value);
+        if selection.references.is_some() {
             let column = Column::owned_number(format!("{}_ratio", column.key), "ratio", "");
-            self.add_readings(
-                column,
-                metric,
-                rows,
-                |row| selection.ratio(row, metric),
-                Digits::Ratio,
-            );
+            self.add_readings(column, metric, rows, Quantity::Ratio);
         }
     }
 
@@ -407,23 +383,26 @@ impl Builder<'_> {
         mut column: Column,
         metric: &MetricInfo,
         rows: &[Option<Row>],
-        read: impl Fn(Row) -> Option<Reading>,
-        digits: Digits,
+        quantity: Quantity,
     ) {
-        let is_machine_readable = self.is_machine_readable();
+        let is_machine_readable = self.format.is_machine_readable();
         let mut values = Vec::new();
         let mut intervals = Vec::new();
         let dataset = self.selection.dataset;
+        let read = |row| match quantity {
+            Quantity::Value => self.selection.read(row, metric),
+            Quantity::Ratio => self.selection.ratio(row, metric),
+        };
         for (at, (row, line_flags)) in rows.iter().zip(&mut self.flags).enumerate() {
-            let reading = row.and_then(&read).unwrap_or_default();
+            let reading = row.and_then(read).unwrap_or_default();
             let is_intended_overload = !reading.is_lacking()
                 && row.is_some_and(|row| dataset.is_intended_overload(row, metric));
             let Reading { estimate, flags } = reading;
             let [mut value, interval] = cells::estimate(estimate);
             if let Cell::Number(count) = &mut value
-                && digits == Digits::Count
+                && (quantity, metric.kind) == (Quantity::Value, MetricKind::Count)
             {
-                // The mean of several trials' counts may have decimals.
+                // A count stays exact. The mean of several trials' counts may have decimals.
                 let is_whole = (count.value - count.value.round()).abs() < 1e-6;
                 count.decimals = if is_whole { 0 } else { count.decimals.max(0) };
             }
@@ -444,7 +423,8 @@ impl Builder<'_> {
                 _ => value,
             });
             intervals.push(match interval {
-                Cell::Interval(low, high) if digits == Digits::Ratio => {
+                // The digits show whether the interval excludes 1.
+                Cell::Interval(low, high) if quantity == Quantity::Ratio => {
                     Cell::Interval(low.apart_from(1.0), high.apart_from(1.0))
                 }
                 interval => interval,
@@ -460,12 +440,8 @@ impl Builder<'_> {
     }
 
     fn finish(mut self) -> Table {
-        let flags: Vec<Cell> = self
-            .flags
-            .iter()
-            .map(|flags| Cell::text(flags.join("; ")))
-            .collect();
-        if self.is_machine_readable() {
+        if self.format.is_machine_readable() {
+            let flags = self.flags.iter().map(|flags| Cell::text(flags.join("; ")));
             self.table
                 .append_column(Column::text("flags", "flags"), flags);
         }
@@ -473,7 +449,7 @@ impl Builder<'_> {
             .renames
             .rename_columns(&mut self.table.columns);
         // Programs get the same columns for any number of trials.
-        let keeps_empty = self.is_machine_readable() && !self.selection.without_intervals;
+        let keeps_empty = self.format.is_machine_readable() && !self.selection.without_intervals;
         self.table.without_columns(|column, cells| {
             column.kind == ColumnKind::Interval && are_unknown(cells) && !keeps_empty
         })

@@ -87,10 +87,13 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     let longest = drawn.map(Vec::len).max().unwrap_or(0);
     curves.retain(|curve| curve.len() * 2 > longest);
     let mut figures: Vec<Figure> = cost.into_iter().collect();
+    let mut add = |groups: &[&Group<'_>], metrics: &[Metric]| {
+        figures.extend(by_setting(context, varied.setting, groups, metrics));
+    };
     for metric in [Metric::ElectionTime, Metric::DeliveryLatency] {
         let mut groups = curves.concat();
         groups.retain(|group| group.leading_metric() == metric);
-        figures.extend(by_setting(context, varied.setting, &groups, &[metric]));
+        add(&groups, &[metric]);
     }
     // An open loop that keeps up has the throughput that it was offered.
     let mut system_limited = curves.clone();
@@ -108,18 +111,8 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
             }
         }
     }
-    figures.extend(by_setting(
-        context,
-        varied.setting,
-        &groups,
-        &[Metric::AchievedPerS],
-    ));
-    figures.extend(by_setting(
-        context,
-        varied.setting,
-        &curves.concat(),
-        LATENCY,
-    ));
+    add(&groups, &[Metric::AchievedPerS]);
+    add(&curves.concat(), LATENCY);
     if varied.setting == saturation_setting {
         figures.extend(saturation(context));
     }

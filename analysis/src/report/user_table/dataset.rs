@@ -6,12 +6,12 @@ use telegraft_formats::run_table::{Basis, Column, Meaning, Requests, RunTable};
 use super::aggregate::without_interval;
 use super::figures::{
     Measure, MetricNames, columns, latency_names, measures, other_measures, outcome_measures,
-    phrase, plain_units, setting_name, texts,
+    phrase, plain_units, setting_name,
 };
 use super::{marks, notes, request_notes, throughput_notes};
 use crate::groups::distortion::Distortion;
 use crate::groups::metric::parse_percentile;
-use crate::lists::{grouped_by, join_non_empty, span, text_if};
+use crate::lists::{join_non_empty, span, text_if};
 use crate::number::all_digits;
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
@@ -155,6 +155,7 @@ impl<'t> UserDataset<'t> {
                 _ if column.has_text() => DimensionKind::Subject,
                 _ => DimensionKind::Plain,
             },
+            is_outcome: column.basis == Basis::Outcome,
             setting: None,
             levels: first_rows
                 .map(|row| level(column, row, ranks[row]))
@@ -316,32 +317,13 @@ impl Dataset for UserDataset<'_> {
             .collect()
     }
 
-    fn outcome_groups(&self, rows: &[Row]) -> Vec<Vec<Row>> {
-        let mut settings = columns(self.table, Meaning::is_setting);
-        settings.retain(|column| column.splits_all_outcomes());
-        grouped_by(rows.to_vec(), |row| {
-            texts(&settings, self.table.configurations[*row][0])
-        })
+    fn is_shared_by_outcomes(&self, metric: &MetricInfo) -> bool {
+        self.table.requests.is_some() && [OPS_PER_S, ERRORS_PERCENT].contains(&metric.key.as_str())
     }
 
-    fn is_outcome(&self, dimension: &Dimension) -> bool {
-        let mut columns = self.table.columns.iter();
-        columns.any(|column| {
-            column.basis == Basis::Outcome && one_line(&column.name) == dimension.name
-        })
-    }
-
-    fn representatives(&self, rows: &[Row], metric: &MetricInfo) -> Option<Vec<Row>> {
-        let counts = &self.table.requests.as_ref()?.rows;
-        if ![OPS_PER_S, ERRORS_PERCENT].contains(&metric.key.as_str()) {
-            return None;
-        }
-        let with_most_successes = |outcomes: Vec<Row>| {
-            let successes = |row: &Row| counts[*row].requests - counts[*row].failed;
-            outcomes.into_iter().max_by_key(successes)
-        };
-        let groups = self.outcome_groups(rows).into_iter();
-        Some(groups.filter_map(with_most_successes).collect())
+    fn successes(&self, row: Row) -> usize {
+        let counts = self.table.requests.as_ref().map(|log| log.rows[row]);
+        counts.map_or(0, |counts| counts.requests - counts.failed)
     }
 
     fn missing_metric_advice(&self, name: &str, rows: &[Row]) -> Option<String> {

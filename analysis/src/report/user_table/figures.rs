@@ -63,38 +63,35 @@ pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
     } else {
         Units::only(MS)
     };
-    let measure = |column: &'t Column| {
-        let column_name = one_line(&column.name);
-        let statistic = column.meaning.to_string();
-        let MetricNames { name, key_stem } = match column.meaning {
-            Meaning::Rate if column.series.is_empty() => MetricNames {
-                name: "throughput".to_owned(),
-                key_stem: "ops_per_s".to_owned(),
-            },
-            // The header may say which operations the rate counts, so it stays the name.
-            Meaning::Rate if rates.len() == 1 && column.basis != Basis::Guessed => MetricNames {
-                name: column_name,
-                key_stem: "ops_per_s".to_owned(),
-            },
-            Meaning::Rate => MetricNames {
-                key_stem: format!("rate_{column_name}"),
-                name: column_name,
-            },
-            _ => latency_names(&column.series, &statistic, &statistic.replace('.', "")),
-        };
-        let units = match column.meaning {
-            Meaning::Rate if column.series.is_empty() => plain_units("ops/s"),
-            Meaning::Rate => plain_units(""),
-            _ => latency_units,
-        };
-        Measure {
-            column,
-            name,
-            key_stem,
-            units,
+    let measure = |column: &'t Column| match column.meaning {
+        Meaning::Rate => rate_measure(column, rates.len() == 1),
+        latency => {
+            let statistic = latency.to_string();
+            let MetricNames { name, key_stem } =
+                latency_names(&column.series, &statistic, &statistic.replace('.', ""));
+            Measure {
+                column,
+                name,
+                key_stem,
+                units: latency_units,
+            }
         }
     };
     metrics.into_iter().map(measure).collect()
+}
+
+fn rate_measure(column: &Column, is_only_rate: bool) -> Measure<'_> {
+    let mut measure = measure_from_header(column, "rate");
+    measure.units = plain_units("");
+    if column.series.is_empty() {
+        measure.name = "throughput".to_owned();
+        measure.units = plain_units("ops/s");
+    }
+    // The header of a series may say which operations the rate counts, so it stays the name.
+    if column.series.is_empty() || is_only_rate && column.basis != Basis::Guessed {
+        measure.key_stem = "ops_per_s".to_owned();
+    }
+    measure
 }
 
 /// Adds a column's series to the name and the key of a statistic: `read p99` and `p99_read`.

@@ -32,13 +32,6 @@ const OTHER_METRICS_CAPTION: &str =
 /// The most unknown metrics beside the results. More of them get a table of their own.
 const MAX_INLINE_OTHER_METRICS: usize = 2;
 
-/// Where a confidence interval appears. A terminal has room only for the main metric's interval.
-#[derive(Clone, Copy, PartialEq)]
-enum ShowInterval {
-    Everywhere,
-    OnPageOnly,
-}
-
 /// A table that grows by columns.
 struct Builder<'t> {
     context: &'t UserContext<'t>,
@@ -61,11 +54,9 @@ pub(super) fn results(context: &UserContext<'_>) -> Vec<Table> {
     outcomes.retain(|outcome| !outcome.column.is_constant());
     let mut summary = Builder::new(context, TableId::Summary, caption);
     summary.add_counts();
-    summary.add_estimates(&measures[0], ShowInterval::Everywhere);
+    summary.add_estimates(&measures[..1]);
     summary.add_means(&outcomes);
-    for measure in &measures[1..] {
-        summary.add_estimates(measure, ShowInterval::OnPageOnly);
-    }
+    summary.add_estimates(&measures[1..]);
     let others = other_measures(table);
     if others.len() <= MAX_INLINE_OTHER_METRICS {
         summary.add_means(&others);
@@ -95,9 +86,7 @@ pub(super) fn pooled(log: &RunTable, mut inputs: Vec<String>) -> Option<Table> {
     );
     let mut builder = Builder::new(&context, TableId::Pooled, &caption);
     builder.add_counts();
-    for measure in &context.measures {
-        builder.add_estimates(measure, ShowInterval::OnPageOnly);
-    }
+    builder.add_estimates(&context.measures);
     Some(builder.finish())
 }
 
@@ -170,16 +159,19 @@ impl<'t> Builder<'t> {
         }
     }
 
-    fn add_estimates(&mut self, measure: &Measure<'_>, show_interval: ShowInterval) {
-        let mut columns = measure.columns();
-        columns[1].page_only = show_interval == ShowInterval::OnPageOnly;
-        let position = self.table.columns.len();
-        self.table.columns.extend(columns);
-        for (line, rows) in zip(&mut self.table.rows, &self.context.table.configurations) {
-            line.extend(measure.units.cells(measure.estimate(rows)));
+    fn add_estimates(&mut self, measures: &[Measure<'_>]) {
+        for measure in measures {
+            let mut columns = measure.columns();
+            // A terminal has room only for the main metric's interval.
+            columns[1].page_only = measure.key_stem != self.context.measures[0].key_stem;
+            let position = self.table.columns.len();
+            self.table.columns.extend(columns);
+            for (line, rows) in zip(&mut self.table.rows, &self.context.table.configurations) {
+                line.extend(measure.units.cells(measure.estimate(rows)));
+            }
+            self.mark(position);
+            self.metrics.push(measure.argument(&self.context.view));
         }
-        self.mark(position);
-        self.metrics.push(measure.argument(&self.context.view));
     }
 
     fn add_means(&mut self, measures: &[Measure<'_>]) {

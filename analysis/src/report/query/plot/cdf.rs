@@ -2,19 +2,18 @@
 
 use std::collections::HashMap;
 
-use telegraft_formats::results::ELECTION;
-
 use super::PlotLayout;
 use super::lines::Lines;
 use super::picture::{JsonPoint, Picture};
 use crate::input::run::sum;
-use crate::lists::{join_non_empty, text_if};
+use crate::lists::join_non_empty;
 use crate::number::Number;
 use crate::plots::cumulative::{self, Curve, Distributions};
 use crate::report::document::text::one_line;
 use crate::report::query::dataset::{Distribution, Row};
 use crate::report::query::selection::Selection;
 use crate::report::query::{Output, QueryError};
+use crate::report::wording::effects::change::parenthesized;
 
 /// A curve is never further below the distribution than this, in percent. That is less than a
 /// pixel, and bounds the number of its points.
@@ -35,7 +34,7 @@ pub(crate) fn draw(
         .iter()
         .filter_map(|row| Some((*row, dataset.distribution(*row)?)))
         .collect();
-    add_undrawn_failures(&mut distributions, &dataset.outcome_groups(&selection.rows));
+    add_undrawn_failures(&mut distributions, &selection.outcome_groups());
     let mut points: HashMap<Row, _> = distributions
         .iter()
         .map(|(row, distribution)| (*row, curve_points(distribution)))
@@ -51,13 +50,8 @@ pub(crate) fn draw(
     selection.keep(|row| points.contains_key(row), "without valid latencies");
     let lines = Lines::one_per_row(&mut selection, &layout.series)?;
 
-    let is_election = |row: &Row| {
-        dataset
-            .run(*row)
-            .is_some_and(|(_, op)| op.as_str() == ELECTION)
-    };
     let latency = format!("{} (ms)", dataset.latency_name());
-    let [x_name, y_name] = if selection.rows.iter().all(is_election) {
+    let [x_name, y_name] = if selection.has_only_elections() {
         ["election time (ms)", "completed elections (%)"]
     } else {
         [latency.as_str(), "completed operations (%)"]
@@ -127,10 +121,7 @@ fn add_undrawn_failures(distributions: &mut HashMap<Row, Distribution>, groups: 
 fn zeros_note(curves: &[Curve]) -> Option<String> {
     let shares = curves.iter().filter_map(|curve| {
         let (_, percent) = curve.points.first().filter(|(ms, _)| *ms == 0.0)?;
-        let label = text_if(
-            !curve.label.is_empty(),
-            format!(" ({})", one_line(&curve.label)),
-        );
+        let label = parenthesized(&[&one_line(&curve.label)]);
         Some(format!("{} %{label}", Number::sig3(*percent)))
     });
     let shares = join_non_empty(shares, ", ");

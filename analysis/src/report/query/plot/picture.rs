@@ -71,6 +71,8 @@ impl<'a> JsonPoint<'a> {
     }
 }
 
+const VIOLATION_WARNING: &str = "Warning: these results have a consistency violation.";
+
 const SHORT_REASON: &str = "may be distorted";
 
 /// Stands in a plot over time of a run that the results exclude.
@@ -126,22 +128,15 @@ impl<'a> Picture<'a> {
         let custom = Custom {
             title: layout.title.clone().unwrap_or_default(),
             subtitle: layout.subtitle.clone().unwrap_or(scope),
-            legend_title: None,
-            warning: if annotations.has_violation {
-                Some("Warning: these results have a consistency violation.".to_owned())
-            } else {
-                None
-            },
+            warning: (annotations.has_violation).then(|| VIOLATION_WARNING.to_owned()),
             notes: doubts::footnote(&annotations.doubts).into_iter().collect(),
             marked_series: annotations.marked_lines,
             width: layout.size.map(|size| size.width),
             height: layout.size.map(|size| size.height),
-            allows_flat_panels: false,
-            cuts_labels: false,
-            event_rows: None,
             svg_size: layout.size.map(Size::in_svg),
             log: layout.log,
             is_standalone: true,
+            ..Custom::default()
         };
         let is_marked = !annotations.doubts.is_empty();
         Picture {
@@ -232,9 +227,7 @@ impl<'a> Picture<'a> {
             let scope = std::mem::take(&mut self.custom.subtitle);
             // The printed set-up says the same.
             if self.described_subtitles.is_empty() {
-                self.messages.push(format!(
-                    "--size leaves no room for the subtitle. Put it into your caption: {scope}."
-                ));
+                self.leave_to_caption("the subtitle", "it", &scope);
             }
             plot = draw(&self.custom);
         }
@@ -250,9 +243,7 @@ impl<'a> Picture<'a> {
             let with_set_up_notes = draw(&self.custom);
             if self.lacks_room_for_notes(&with_set_up_notes) {
                 let notes = self.custom.notes.split_off(other_notes).join("; ");
-                self.messages.push(format!(
-                    "--size leaves no room for the notes on the set-up. Put them into your caption: {notes}."
-                ));
+                self.leave_to_caption("the notes on the set-up", "them", &notes);
             } else {
                 plot = with_set_up_notes;
             }
@@ -295,10 +286,7 @@ impl<'a> Picture<'a> {
             if self.excess_percent(&with_title).is_none() {
                 return Ok(with_title);
             }
-            self.messages.push(format!(
-                "--size leaves no room for the legend's title. Put it into your caption: {}.",
-                title.trim_end_matches(':')
-            ));
+            self.leave_to_caption("the legend's title", "it", title.trim_end_matches(':'));
         }
         Ok(plot)
     }
@@ -314,10 +302,7 @@ impl<'a> Picture<'a> {
         if !saves_room && !self.custom.is_crowded_by_notes() {
             return None;
         }
-        self.messages.push(format!(
-            "--size leaves no room for the notes. Put them into your caption: {}.",
-            self.custom.notes.join("; ")
-        ));
+        self.leave_to_caption("the notes", "them", &self.custom.notes.join("; "));
         self.custom = short;
         Some(plot)
     }
@@ -335,6 +320,12 @@ impl<'a> Picture<'a> {
         }
     }
 
+    fn leave_to_caption(&mut self, part: &str, pronoun: &str, text: &str) {
+        self.messages.push(format!(
+            "--size leaves no room for {part}. Put {pronoun} into your caption: {text}."
+        ));
+    }
+
     fn lacks_room_for_notes(&self, plot: &Plot) -> bool {
         self.excess_percent(plot).is_some() || self.custom.is_crowded_by_notes()
     }
@@ -343,11 +334,7 @@ impl<'a> Picture<'a> {
     fn excess_percent(&self, plot: &Plot) -> Option<f64> {
         let allowed = self.custom.height?;
         let needed = plot.drawing.height;
-        if needed > allowed + 0.5 {
-            Some(((needed / allowed - 1.0) * 100.0).ceil())
-        } else {
-            None
-        }
+        (needed > allowed + 0.5).then(|| ((needed / allowed - 1.0) * 100.0).ceil())
     }
 }
 

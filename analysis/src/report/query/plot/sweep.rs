@@ -111,6 +111,15 @@ fn whole_cm(pixels: f64) -> f64 {
     (pixels / PIXELS_PER_CM).ceil()
 }
 
+impl XAxis<'_> {
+    fn metrics(&self) -> &[MetricInfo] {
+        match self {
+            XAxis::Setting(_) => &[],
+            XAxis::Metric(metric) => from_ref(metric),
+        }
+    }
+}
+
 impl Arrangement<'_> {
     fn has_bars(&self) -> bool {
         self.positions
@@ -189,10 +198,7 @@ impl<'a> Plotter<'a> {
             series = selection.choose_dimensions(&[x_name, &layout.series].concat())?;
             XAxis::Setting(series.remove(0))
         };
-        match &x {
-            XAxis::Setting(_) => selection.pool_outcomes(&metrics),
-            XAxis::Metric(x) => selection.pool_outcomes(&[&metrics, from_ref(x)].concat()),
-        }
+        selection.pool_outcomes(&[&metrics, x.metrics()].concat());
         Ok(Plotter {
             layout,
             selection,
@@ -226,10 +232,7 @@ impl<'a> Plotter<'a> {
         self.layout
             .rename_y(input.quantities.iter_mut().map(|panel| &mut panel.axis))?;
         check_log_axes(&input, self.layout.log.unwrap_or_default())?;
-        let mut metrics = self.metrics.clone();
-        if let XAxis::Metric(metric) = &self.x {
-            metrics.push(metric.clone());
-        }
+        let metrics = [&self.metrics, self.x.metrics()].concat();
         let mut annotations = arranged.lines.annotate(&self.selection, &metrics);
         // Only a report labels the points of a curve of one metric against another.
         if matches!(self.x, XAxis::Metric(_)) && !self.selection.is_for_report {
@@ -420,7 +423,7 @@ impl<'a> Plotter<'a> {
             return lines.rows.clone();
         }
         let mut series = self.series.clone();
-        series.retain(|dimension| !pooled.dataset.is_outcome(dimension));
+        series.retain(|dimension| !dimension.is_outcome);
         let curves = Lines::new(&pooled, &series, lines.along).rows;
         let own_curves = |line: &Vec<Row>| {
             let own = curves.iter().filter(|curve| line.contains(&curve[0]));
@@ -443,10 +446,9 @@ impl<'a> Plotter<'a> {
 
     /// Whether a value that all outcomes share is drawn under the name of one of them.
     fn names_outcome_of_shared_value(&self, lines: &Lines<'a>) -> bool {
-        let Selection { dataset, rows, .. } = &self.selection;
-        let is_shared = |metric| dataset.representatives(rows, metric).is_some();
+        let is_shared = |metric| self.selection.dataset.is_shared_by_outcomes(metric);
         let mut named = lines.named_dimensions().into_iter();
-        self.metrics.iter().any(is_shared) && named.any(|dimension| dataset.is_outcome(dimension))
+        self.metrics.iter().any(is_shared) && named.any(|dimension| dimension.is_outcome)
     }
 
     /// Returns the ceilings that hold along a whole line of a report's plot. Systems and workloads
@@ -536,14 +538,11 @@ impl<'a> Plotter<'a> {
 
     fn point(&self, row: Row, metric: &MetricInfo, positions: &[XPosition]) -> Option<Point> {
         let mut reading = self.selection.ratio_or_value(row, metric)?;
-        if let XAxis::Metric(x) = &self.x
-            && self
-                .selection
-                .read(row, x)?
+        for x in self.x.metrics() {
+            let flags = self.selection.read(row, x)?.flags.into_iter();
+            reading
                 .flags
-                .contains(&Flag::RunsWithErrors)
-        {
-            reading.flags.push(Flag::RunsWithErrors);
+                .extend(flags.filter(|flag| *flag == Flag::RunsWithErrors));
         }
         if self.selection.is_for_report
             && self.selection.reference(row) == Some(row)
@@ -580,15 +579,10 @@ fn axis_metrics(
     let mut metrics = selection.choose_metrics(names)?;
     metrics.truncate(names.len().max(1));
     let unfiltered = selection.clone();
-    let has_value = |row: &Row| {
-        metrics
-            .iter()
-            .any(|metric| unfiltered.has_value(*row, metric))
-    };
+    let has_value = |row: &Row| metrics.iter().any(|one| unfiltered.has_value(*row, one));
     let is_withheld = |row: &Row| {
-        metrics
-            .iter()
-            .any(|metric| unfiltered.why_withheld(*row, metric).is_some())
+        let mut reasons = metrics.iter().map(|one| unfiltered.why_withheld(*row, one));
+        reasons.any(|reason| reason.is_some())
     };
     let reason = format!("without {}", metrics[0].name);
     if unfiltered.rows.iter().any(has_value) {

@@ -68,6 +68,7 @@ impl Results<'_> {
                 _ if key.is_derived() => DimensionKind::OfWorkload,
                 Key::Of(_) => DimensionKind::Plain,
             },
+            is_outcome: false,
             setting: key.setting(),
             levels: (self.entries.iter())
                 .map(|entry| entry.level(key, self.is_for_programs))
@@ -87,6 +88,7 @@ impl Results<'_> {
             key: name.to_owned(),
             header: name.to_owned(),
             kind,
+            is_outcome: false,
             setting: None,
             levels: self.entries.iter().map(level).collect(),
         }
@@ -109,12 +111,8 @@ impl Entry<'_> {
         Some(Level {
             value: SettingValue::Number(trial.into()),
             spelled: trial.to_string(),
-            label: None,
-            phrase: format!("trial {trial}"),
-            prose: format!("trial {trial}"),
-            is_self_explanatory: true,
             rank: trial.into(),
-            is_default: false,
+            ..Level::word(&format!("trial {trial}"))
         })
     }
 

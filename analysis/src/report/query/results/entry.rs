@@ -21,7 +21,7 @@ pub(crate) struct Split {
     pub(super) by_op: bool,
     pub(super) by_directory: bool,
     pub(super) by_role: bool,
-    pub(super) by_trial: bool,
+    pub(crate) by_trial: bool,
     /// Whether each row is a single run, with its per-second time series.
     pub(crate) is_over_time: bool,
 }
@@ -69,16 +69,6 @@ impl Split {
             by_trial: has(TRIAL),
             is_over_time: false,
         }
-    }
-
-    pub(crate) fn without_trials(mut self) -> Split {
-        self.by_trial = false;
-        self
-    }
-
-    pub(crate) fn over_time(mut self) -> Split {
-        self.is_over_time = true;
-        self
     }
 
     pub(super) fn entries<'a>(self, context: &'a Context<'a>) -> Vec<Entry<'a>> {

@@ -77,14 +77,16 @@ impl<'a> Results<'a> {
         self
     }
 
-    pub(crate) fn with_review(mut self, review: Review) -> Self {
+    /// Prepares the rows for `table` or `plot`, whose output stands without a report.
+    pub(crate) fn standalone(mut self, review: Review, is_for_programs: bool) -> Self {
         self.review = Some(review);
+        self.is_for_programs = is_for_programs;
         self
     }
 
-    pub(crate) fn for_programs(mut self, is_for_programs: bool) -> Self {
-        self.is_for_programs = is_for_programs;
-        self
+    /// Returns `None` for a search.
+    fn entry_of_runs(&self, row: Row) -> Option<&Entry<'a>> {
+        Some(&self.entries[row]).filter(|entry| entry.search.is_none())
     }
 
     /// Returns the rows of some groups of the context.
@@ -116,10 +118,7 @@ impl Dataset for Results<'_> {
     }
 
     fn metrics_limited_by(&self) -> Option<&'static str> {
-        if !self.split.by_role {
-            return None;
-        }
-        Some(ROLE)
+        self.split.by_role.then_some(ROLE)
     }
 
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
@@ -159,10 +158,7 @@ impl Dataset for Results<'_> {
     }
 
     fn why_withheld(&self, row: Row, metric: &MetricInfo) -> Option<Withheld> {
-        let entry = &self.entries[row];
-        if entry.search.is_some() {
-            return None;
-        }
+        let entry = self.entry_of_runs(row)?;
         entry.group.why_withheld(entry.op, entry.metric(metric)?)
     }
 
@@ -185,15 +181,11 @@ impl Dataset for Results<'_> {
         }
         let dividend = entry.read(metric)?.estimate?;
         let divisor = base.read(metric)?.estimate?;
-        if divisor.value > 0.0 {
-            Some(Estimate {
-                value: dividend.value / divisor.value,
-                interval: None,
-                trials: dividend.trials.min(divisor.trials),
-            })
-        } else {
-            None
-        }
+        (divisor.value > 0.0).then(|| Estimate {
+            value: dividend.value / divisor.value,
+            interval: None,
+            trials: dividend.trials.min(divisor.trials),
+        })
     }
 
     fn annotate(&self, rows: &[Row]) -> Annotations {
@@ -230,10 +222,7 @@ impl Dataset for Results<'_> {
     }
 
     fn distribution(&self, row: Row) -> Option<Distribution> {
-        let entry = &self.entries[row];
-        if entry.search.is_some() {
-            return None;
-        }
+        let entry = self.entry_of_runs(row)?;
         let pooled = entry.runs_for(Metric::P50).latencies(entry.op, "")?;
         let buckets = pooled.latencies.buckets();
         Some(Distribution {
@@ -243,10 +232,7 @@ impl Dataset for Results<'_> {
     }
 
     fn run(&self, row: Row) -> Option<(&Run, &Op)> {
-        let entry = &self.entries[row];
-        if entry.search.is_some() {
-            return None;
-        }
+        let entry = self.entry_of_runs(row)?;
         Some((entry.group.runs[0], entry.op))
     }
 

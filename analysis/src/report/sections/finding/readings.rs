@@ -2,7 +2,7 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::{Content, Finding, MAX_READINGS, Marks, Reading};
+use super::{Content, Finding, MAX_READINGS, Marks, Qualifiers, Reading};
 use super::{covered_groups, names, qualifiers};
 use crate::groups::distortion::Distortion;
 use crate::groups::faults::{any_lost_quorum, has_unknown_outage};
@@ -10,7 +10,7 @@ use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::input::run::Run;
-use crate::lists::{span, text_if};
+use crate::lists::{present, span, text_if};
 use crate::number::sig3;
 use crate::report::sections::results::{failover, sweep};
 use crate::report::wording::context::Context;
@@ -51,18 +51,16 @@ pub(crate) fn after_faults(
     label: Label<'_>,
 ) -> Option<Finding> {
     let selection = Selection::new(groups, metrics, label)?;
-    let mut caveats = selection.caveats();
-    let mut marks = selection.marks(context);
+    let quoted = selection.quoted.clone();
+    let anchor = match selection.by_metric[0][0].metric {
+        Metric::JoinTime => "growth",
+        _ => "failover",
+    };
+    let qualifiers = qualifiers(context, &quoted, &[Setting::Fault], metrics);
+    let mut finding = selection.finding(context, anchor, common_faults(groups), qualifiers);
+    let Finding { caveats, marks, .. } = &mut finding;
     // A whole sentence is about that.
-    marks
-        .doubts
-        .retain(|doubt| doubt.distortion != Distortion::LostQuorum);
-    let Selection {
-        by_metric,
-        quoted,
-        has_only_extremes,
-    } = selection;
-    let faults = common_faults(groups);
+    (marks.doubts).retain(|doubt| doubt.distortion != Distortion::LostQuorum);
     let mut with_outage = quoted.clone();
     with_outage.retain(|group| group.has(Metric::Outage));
 
@@ -73,38 +71,15 @@ pub(crate) fn after_faults(
     caveats.extend(unknown_outages(&quoted));
     let labelled = with_outage.iter().map(|&group| (label(group), group));
     caveats.extend(failover::early_leaders(labelled));
-    Some(Finding {
-        anchor: if by_metric[0][0].metric == Metric::JoinTime {
-            "growth"
-        } else {
-            "failover"
-        },
-        content: Content::Readings {
-            faults,
-            by_metric,
-            has_only_extremes,
-        },
-        qualifiers: qualifiers(context, &quoted, &[Setting::Fault], metrics),
-        caveats,
-        marks,
-    })
+    Some(finding)
 }
 
 /// Gives these metrics of each configuration. Returns `None` if none was measured.
 pub(crate) fn of_metrics(context: &Context<'_>, metrics: &[Metric]) -> Option<Finding> {
     let label = |group: &Group<'_>| names::label(context, group);
     let selection = Selection::new(&measured_groups(context), metrics, &label)?;
-    Some(Finding {
-        anchor: "speed",
-        qualifiers: qualifiers(context, &selection.quoted, &[], metrics),
-        caveats: selection.caveats(),
-        marks: selection.marks(context),
-        content: Content::Readings {
-            faults: None,
-            by_metric: selection.by_metric,
-            has_only_extremes: selection.has_only_extremes,
-        },
-    })
+    let qualifiers = qualifiers(context, &selection.quoted, &[], metrics);
+    Some(selection.finding(context, "speed", None, qualifiers))
 }
 
 fn measured_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
@@ -146,19 +121,28 @@ impl<'c, 'a> Selection<'c, 'a> {
         })
     }
 
-    fn marks(&self, context: &Context<'_>) -> Marks {
+    fn finding(
+        self,
+        context: &Context<'_>,
+        anchor: &'static str,
+        faults: Option<String>,
+        qualifiers: Qualifiers,
+    ) -> Finding {
         let firsts = self.by_metric.iter().map(|readings| &readings[0]);
         let measured: Vec<Metric> = firsts.map(|reading| reading.metric).collect();
-        Marks::new(context, &self.quoted, &measured)
-    }
-
-    fn caveats(&self) -> Vec<String> {
-        let mut caveats = Vec::new();
         let trials = self.quoted.iter().map(|group| group.included_runs.len());
-        if let Some(trials) = trials.min().and_then(phrases::few_trials) {
-            caveats.push(format!("A value from {trials} has no CI."));
+        let few_trials = trials.min().and_then(phrases::few_trials);
+        Finding {
+            anchor,
+            qualifiers,
+            caveats: present([few_trials.map(|few| format!("A value from {few} has no CI."))]),
+            marks: Marks::new(context, &self.quoted, &measured),
+            content: Content::Readings {
+                faults,
+                by_metric: self.by_metric,
+                has_only_extremes: self.has_only_extremes,
+            },
         }
-        caveats
     }
 }
 
