@@ -377,6 +377,7 @@ fn a_report_begins_with_its_finding_after_the_warnings() {
     for (lines, numbers) in [
         ("nodes,tps 3,1000 5,750", ["3", "5", "(−25"]),
         ("nodes,tps 3,1000 5,750", ["1,000", "750", "ops/s"]),
+        ("way,tps fast,1000 ,750", ["fast", "no", "value"]),
         ("nodes,p99_us 3,200 5,900", ["0.200", "0.900", "ms"]),
         ("run,tps,p99_ms 1,900,7 2,700,7", ["800", "p99", "7.00"]),
         // Failed operations can look fast, so they get no effect.

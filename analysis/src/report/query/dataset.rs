@@ -215,6 +215,14 @@ impl Reading {
     }
 }
 
+pub(crate) fn without_interval(value: f64, trials: usize) -> Estimate {
+    Estimate {
+        value,
+        interval: None,
+        trials,
+    }
+}
+
 /// A caveat on a value.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, strum::Display)]
 pub(crate) enum Flag {

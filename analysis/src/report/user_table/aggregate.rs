@@ -9,8 +9,8 @@ use super::tables::{setting_cell, setting_column};
 use super::{marks, notes, throughput_notes};
 use crate::lists::{join_non_empty, text_if};
 use crate::report::document::{Cell, Column, Doubt, Table, TableId, Text};
+use crate::report::query::dataset::without_interval;
 use crate::report::wording::units::Units;
-use crate::stats::Estimate;
 
 /// The sampler of a total.
 pub(super) const ALL_SAMPLERS: &str = "all samplers";
@@ -62,7 +62,8 @@ pub(super) fn table(log: &RunTable, units: Units) -> Option<Table> {
             if !column.is_confidence_interval {
                 add(column, &|aggregate| {
                     let ms = log.value_of_successes(statistic, aggregate);
-                    let cell = units.cells(ms.map(without_interval)).swap_remove(nth);
+                    let estimate = ms.map(|ms| without_interval(ms, 1));
+                    let cell = units.cells(estimate).swap_remove(nth);
                     cell.with_doubts(latency_doubts(log, aggregate))
                 });
             }
@@ -90,14 +91,6 @@ fn statistics(log: &RunTable) -> Vec<&run_table::Column> {
     found.retain(|column| column.basis == Basis::Computed && STATISTICS.contains(&column.meaning));
     found.sort_by_key(|column| (&column.series, column.meaning));
     found
-}
-
-pub(super) fn without_interval(value: f64) -> Estimate {
-    Estimate {
-        value,
-        interval: None,
-        trials: 1,
-    }
 }
 
 fn has_error_rate(aggregates: &[Aggregate]) -> bool {

@@ -3,7 +3,6 @@
 use telegraft_formats::results::{Percentile, SettingValue};
 use telegraft_formats::run_table::{Basis, Column, Meaning, Requests, RunTable};
 
-use super::aggregate::without_interval;
 use super::figures::{
     Measure, MetricNames, columns, latency_names, measures, other_measures, outcome_measures,
     phrase, plain_units, setting_name,
@@ -18,7 +17,7 @@ use crate::report::document::text::one_line;
 use crate::report::query::Filter;
 use crate::report::query::dataset::{
     Annotations, Dataset, Dimension, DimensionKind, Distribution, Flag, Level, MetricInfo,
-    MetricKind, Reading, Row, same_name,
+    MetricKind, Reading, Row, same_name, without_interval,
 };
 use crate::report::wording::units::{MS, Units};
 use crate::stats::{Estimate, Sample};
@@ -292,7 +291,7 @@ impl Dataset for UserDataset<'_> {
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
         let estimate = match self.measure(metric) {
             Some(measure) => measure.displayed_estimate(&self.table.configurations[row]),
-            None => self.request_log_value(row, metric).map(without_interval),
+            None => (self.request_log_value(row, metric)).map(|value| without_interval(value, 1)),
         };
         Some(Reading {
             estimate,

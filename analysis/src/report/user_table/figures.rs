@@ -6,6 +6,7 @@ use crate::number::{Number, mean};
 use crate::report::document::text::one_line;
 use crate::report::document::{self, Cell};
 use crate::report::query::View;
+use crate::report::query::dataset::without_interval;
 use crate::report::wording::phrases::pluralize;
 use crate::report::wording::units::{MS, NS, US, Unit, Units};
 use crate::stats::{Estimate, Sample};
@@ -179,11 +180,7 @@ impl Measure<'_> {
         }
         // Zeros and negative numbers have a mean, but no interval.
         let trials = self.column.numbers_in(rows);
-        Some(Estimate {
-            value: mean(&trials)?,
-            interval: None,
-            trials: trials.len(),
-        })
+        Some(without_interval(mean(&trials)?, trials.len()))
     }
 
     /// Returns the estimate in the displayed unit.

@@ -4,13 +4,14 @@ use std::iter::zip;
 
 use telegraft_formats::run_table::{Aggregate, Meaning};
 
-use super::aggregate::{latency_doubts, without_interval};
+use super::aggregate::latency_doubts;
 use super::comparisons::are_failed_requests;
 use super::figures::{Measure, phrase, varied};
 use super::{UserContext, throughput_notes};
 use crate::lists::{capitalized, grouped_by, join_non_empty, text_if};
 use crate::report::document::text::one_line;
 use crate::report::document::{Cell, MARK};
+use crate::report::query::dataset::without_interval;
 use crate::report::wording::effects::change::parenthesized;
 use crate::report::wording::effects::{self, Comparison};
 use crate::report::wording::phrases::pluralize;
@@ -65,7 +66,10 @@ pub(super) fn finding(context: &UserContext<'_>, comparisons: &[Comparison]) -> 
 /// its configurations have long names.
 fn effect(of_setting: &[&Comparison]) -> Option<String> {
     let largest = of_setting[effects::largest(of_setting.iter().copied())?];
-    let [from, to] = largest.labels();
+    let [from, to] = largest.labels().map(|label| match label.as_str() {
+        "" => "no value".to_owned(),
+        _ => label,
+    });
     let setting = &largest.curve.setting;
     let conditions = parenthesized(&[&largest.curve.label]);
     let subject = format!("Changing {setting} from {from} to {to}{conditions}");
@@ -82,7 +86,8 @@ fn points(context: &UserContext<'_>, measure: &Measure<'_>) -> Vec<Point> {
     if let Some(aggregates) = log.and_then(|log| log.aggregates.as_ref()) {
         let point = |aggregate: &Aggregate| Point {
             subject: throughput_notes::aggregate_name(table, aggregate),
-            estimate: (table.value_of_successes(measure.column, aggregate)).map(without_interval),
+            estimate: (table.value_of_successes(measure.column, aggregate))
+                .map(|ms| without_interval(ms, 1)),
             is_marked: !latency_doubts(table, aggregate).is_empty(),
         };
         let configurations = aggregates.iter().filter(|row| row.all_samplers.is_none());

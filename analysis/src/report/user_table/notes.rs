@@ -8,7 +8,7 @@ use telegraft_formats::run_table::{
 use super::axes::Axis;
 use super::figures::{columns, columns_at, has_percentages, outcome_columns, phrase, varied};
 use super::{marks, request_notes, throughput_notes};
-use crate::lists::{distinct, grouped_by, listed, text_if};
+use crate::lists::{distinct, grouped_by, listed, present, text_if};
 use crate::number::times;
 use crate::report::document::Text;
 use crate::report::document::text::shortened;
@@ -236,7 +236,7 @@ fn flaw_warnings(table: &RunTable) -> Vec<String> {
     let warning = |(flaw, text): (Flaw, &str)| {
         let rows = (0..table.runs()).filter(|row| table.flaws[*row] == Some(flaw));
         let lines: Vec<&Line> = rows.map(|row| &table.columns[0].lines[row]).collect();
-        (!lines.is_empty()).then(|| format!("{text}: {}.", describe_lines(&lines)))
+        warning_on(&lines, text)
     };
     let texts = [
         (
@@ -297,6 +297,10 @@ fn spread_warning(table: &RunTable) -> Option<Text> {
     Some(text)
 }
 
+fn warning_on(lines: &[impl ToString], text: &str) -> Option<String> {
+    (!lines.is_empty()).then(|| format!("{text}: {}.", describe_lines(lines)))
+}
+
 fn describe_lines(lines: &[impl ToString]) -> String {
     let numbers: Vec<String> = lines
         .iter()
@@ -328,26 +332,16 @@ fn outcome_warnings(table: &RunTable) -> Vec<String> {
 
 /// Counts the lines that are not runs, and those that lack a value.
 fn skipped_line_warnings(table: &RunTable) -> Vec<String> {
-    let mut warnings = Vec::new();
-    if !table.skipped.remarks.is_empty() {
-        let lines = describe_lines(&table.skipped.remarks);
-        warnings.push(format!(
-            "Skipped as a total, a comment or a repeated header: {lines}. To keep a label such as \"sum\", name its column with --columns label=NAME."
-        ));
-    }
-    if !table.skipped.cut_off.is_empty() {
-        let lines = describe_lines(&table.skipped.cut_off);
-        warnings.push(format!(
-            "Skipped because the end of the file is cut off: {lines}."
-        ));
-    }
+    let remarks = "Skipped as a total, a comment or a repeated header";
+    let remedy = " To keep a label such as \"sum\", name its column with --columns label=NAME.";
+    let cut_off = "Skipped because the end of the file is cut off";
+    let mut warnings = present([
+        warning_on(&table.skipped.remarks, remarks).map(|warning| warning + remedy),
+        warning_on(&table.skipped.cut_off, cut_off),
+    ]);
     if let Some(requests) = &table.requests {
-        if !requests.unterminated.is_empty() {
-            let lines = describe_lines(&requests.unterminated);
-            warnings.push(format!(
-                "Read without a final line break, so the latency may be cut off: {lines}."
-            ));
-        }
+        let text = "Read without a final line break, so the latency may be cut off";
+        warnings.extend(warning_on(&requests.unterminated, text));
         return warnings;
     }
     let mut needed = columns(table, |meaning| {

@@ -14,9 +14,10 @@ use crate::input::data::Source;
 use crate::input::op::{ALL, Op};
 use crate::input::run::PER_MILLE;
 use crate::lists::present;
-use crate::report::query::dataset::{Flag, MetricInfo, MetricKind, Reading, same_name};
+use crate::report::query::dataset::{
+    Flag, MetricInfo, MetricKind, Reading, same_name, without_interval,
+};
 use crate::report::wording::audit::Audit;
-use crate::stats::Estimate;
 
 /// The metrics that `--list` has after the throughput and the response times.
 const OTHER_METRICS: [Metric; 12] = [
@@ -149,11 +150,8 @@ impl<'a> Entry<'a> {
             SearchCaveat::Distorted(distortion) => Flag::Distorted(distortion),
         });
         Reading {
-            estimate: search.rate_per_s().map(|value| Estimate {
-                value,
-                interval: None,
-                trials: search.searches.len(),
-            }),
+            estimate: (search.rate_per_s())
+                .map(|rate| without_interval(rate, search.searches.len())),
             flags: caveats.chain(self.audit_flag()).collect(),
         }
     }

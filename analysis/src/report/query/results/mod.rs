@@ -12,8 +12,8 @@ pub(crate) use metrics::mark_reasons;
 use telegraft_formats::settings::Setting;
 
 use super::Filter;
-use super::dataset::same_name;
 use super::dataset::{Annotations, Dataset, Dimension, Distribution, MetricInfo, Reading, Row};
+use super::dataset::{same_name, without_interval};
 use crate::groups::differences::are_comparable;
 use crate::groups::distortion::Distortion;
 use crate::groups::faults::differ_in_quorum;
@@ -181,11 +181,8 @@ impl Dataset for Results<'_> {
         }
         let dividend = entry.read(metric)?.estimate?;
         let divisor = base.read(metric)?.estimate?;
-        (divisor.value > 0.0).then(|| Estimate {
-            value: dividend.value / divisor.value,
-            interval: None,
-            trials: dividend.trials.min(divisor.trials),
-        })
+        let trials = dividend.trials.min(divisor.trials);
+        (divisor.value > 0.0).then(|| without_interval(dividend.value / divisor.value, trials))
     }
 
     fn annotate(&self, rows: &[Row]) -> Annotations {
