@@ -14,6 +14,7 @@ use crate::lists::{grouped_by, join_non_empty};
 use crate::report::document::text::one_line;
 use crate::report::document::{Doubt, Note, RowFacts, Text};
 use crate::report::wording::description::{Description, Scope};
+use crate::report::wording::effects::change::parenthesized;
 use crate::stats::Estimate;
 
 /// The index of a row: one configuration, with all its trials.
@@ -67,20 +68,14 @@ pub(crate) trait Dataset {
         true
     }
 
-    /// Groups the rows that differ only in the outcome of their requests.
-    fn outcome_groups(&self, rows: &[Row]) -> Vec<Vec<Row>> {
-        rows.iter().map(|row| vec![*row]).collect()
-    }
-
-    /// Whether a dimension has or describes the outcome of a request.
-    fn is_outcome(&self, _dimension: &Dimension) -> bool {
+    /// Whether the rows that differ only in the outcome of their requests share a metric.
+    fn is_shared_by_outcomes(&self, _metric: &MetricInfo) -> bool {
         false
     }
 
-    /// If all outcomes of a configuration share a metric, returns one of the `rows` for each
-    /// configuration. A plot draws the metric only there.
-    fn representatives(&self, _rows: &[Row], _metric: &MetricInfo) -> Option<Vec<Row>> {
-        None
+    /// Counts the successful requests of a log's row.
+    fn successes(&self, _row: Row) -> usize {
+        0
     }
 
     /// Says why a row that lacks a metric has no value, if it has the raw data.
@@ -142,6 +137,8 @@ pub(crate) struct Dimension {
     /// The name of a column or an axis, with the unit. The command line accepts it too.
     pub(crate) header: String,
     pub(crate) kind: DimensionKind,
+    /// Whether it has or describes the outcome of a request.
+    pub(crate) is_outcome: bool,
     /// The setting of `bench`, whose parser reads the values.
     pub(crate) setting: Option<Setting>,
     /// The value in each row; `None` if the row has no such setting.
@@ -215,6 +212,14 @@ impl Reading {
     /// Whether the system or its results lack the metric.
     pub(super) fn is_lacking(&self) -> bool {
         self.estimate.is_none() && self.flags.is_empty()
+    }
+}
+
+pub(crate) fn without_interval(value: f64, trials: usize) -> Estimate {
+    Estimate {
+        value,
+        interval: None,
+        trials,
     }
 }
 
@@ -301,8 +306,6 @@ pub(crate) struct Annotations {
     pub(crate) caption: Text,
     /// The number and length of the trials. It begins with a space.
     pub(crate) trials: Text,
-    /// A sentence with a command's operation and filters. It begins with a space.
-    pub(crate) scope: Text,
     /// The machine, or the constant columns of a user's table.
     pub(crate) conditions: String,
     /// The notes below a table.
@@ -334,6 +337,11 @@ pub(crate) fn same_name(one: &str, other: &str) -> bool {
             .replace(['_', ' '], "-")
     };
     normalize(one) == normalize(other)
+}
+
+/// For example `p99 (ms)`. The unit may be empty.
+pub(crate) fn with_unit(header: &str, unit: &str) -> String {
+    header.to_owned() + &parenthesized(&[unit])
 }
 
 /// Drops the characters that would end a name on the command line.
@@ -369,9 +377,17 @@ impl Dimension {
         (self.setting.map(Key::Of)).or(is_workload.then_some(Key::Workload))
     }
 
+    pub(super) fn is_system(&self) -> bool {
+        self.setting == Some(Setting::System)
+    }
+
+    pub(super) fn own_label(&self, row: Row) -> Option<&str> {
+        self.levels[row].as_ref()?.label.as_deref()
+    }
+
     /// Returns a value as a cell or an axis shows it. A user's label stays as it was typed.
     pub(super) fn shown(&self, row: Row) -> Option<String> {
-        let label = self.levels[row].as_ref()?.label.clone();
+        let label = self.own_label(row).map(str::to_owned);
         label.or_else(|| self.stored(row))
     }
 
@@ -417,11 +433,8 @@ impl Dimension {
         });
         let as_number = text.parse().ok().map(SettingValue::Number);
         let parsed = as_setting.or(as_number);
-        let label = self.levels[row]
-            .as_ref()
-            .and_then(|level| level.label.as_deref());
         self.spelled(row) == text
-            || label == Some(text)
+            || self.own_label(row) == Some(text)
             || parsed.is_some_and(|value| self.value(row) == Some(&value))
     }
 

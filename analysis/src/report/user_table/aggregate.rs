@@ -1,7 +1,5 @@
 //! The first table of a request log: a row for each configuration, whatever its outcomes.
 
-use std::iter::zip;
-
 use telegraft_formats::run_table::{self, Aggregate, Basis, Meaning, Requests, RunTable};
 
 use super::dataset::{ERRORS_PERCENT, OPS_PER_S, REQUESTS};
@@ -10,10 +8,9 @@ use super::request_notes::TIME_ADVICE;
 use super::tables::{setting_cell, setting_column};
 use super::{marks, notes, throughput_notes};
 use crate::lists::{join_non_empty, text_if};
-use crate::report::document::text::one_line;
 use crate::report::document::{Cell, Column, Doubt, Table, TableId, Text};
+use crate::report::query::dataset::without_interval;
 use crate::report::wording::units::Units;
-use crate::stats::Estimate;
 
 /// The sampler of a total.
 pub(super) const ALL_SAMPLERS: &str = "all samplers";
@@ -25,16 +22,10 @@ const STATISTICS: [Meaning; 4] = [Meaning::Mean, Meaning::P50, Meaning::P90, Mea
 pub(super) fn table(log: &RunTable, units: Units) -> Option<Table> {
     let requests = log.requests.as_ref()?;
     let aggregates = requests.aggregates.as_ref()?;
-    let mut table = Table {
-        conditions: notes::conditions(log),
-        rows: vec![Vec::new(); aggregates.len()],
-        ..Table::new(TableId::Aggregate, caption(requests, aggregates), &[])
-    };
+    let mut table = Table::new(TableId::Aggregate, caption(requests, aggregates), &[]);
+    table.conditions = notes::conditions(log);
     let mut add = |column: Column, cell: &dyn Fn(&Aggregate) -> Cell| {
-        table.columns.push(column);
-        for (row, aggregate) in zip(&mut table.rows, aggregates) {
-            row.push(cell(aggregate));
-        }
+        table.append_column(column, aggregates.iter().map(cell));
     };
     let mut settings: Vec<_> = log.columns.iter().enumerate().collect();
     settings.retain(|(_, setting)| setting.splits_all_outcomes());
@@ -71,7 +62,8 @@ pub(super) fn table(log: &RunTable, units: Units) -> Option<Table> {
             if !column.is_confidence_interval {
                 add(column, &|aggregate| {
                     let ms = log.value_of_successes(statistic, aggregate);
-                    let cell = units.cells(ms.map(without_interval)).swap_remove(nth);
+                    let estimate = ms.map(|ms| without_interval(ms, 1));
+                    let cell = units.cells(estimate).swap_remove(nth);
                     cell.with_doubts(latency_doubts(log, aggregate))
                 });
             }
@@ -84,20 +76,14 @@ fn throughput_cell(log: &RunTable, aggregate: &Aggregate) -> Cell {
     let Some(throughput) = &aggregate.throughput else {
         return Cell::Unknown;
     };
-    let doubts = throughput_notes::distortions(throughput).map(|distortion| Doubt {
-        distortion,
-        subject: one_line(&throughput_notes::aggregate_name(log, aggregate)),
-    });
-    Cell::number(throughput.value()).with_doubts(doubts.collect())
+    let name = throughput_notes::aggregate_name(log, aggregate);
+    let doubts = marks::named(throughput_notes::distortions(throughput), &name);
+    Cell::number(throughput.value()).with_doubts(doubts)
 }
 
 pub(super) fn latency_doubts(log: &RunTable, aggregate: &Aggregate) -> Vec<Doubt> {
-    let flaws = marks::flaws(log, &aggregate.rows).into_iter();
-    let doubts = flaws.map(|distortion| Doubt {
-        distortion,
-        subject: one_line(&throughput_notes::aggregate_name(log, aggregate)),
-    });
-    doubts.collect()
+    let name = throughput_notes::aggregate_name(log, aggregate);
+    marks::named(marks::flaws(log, &aggregate.rows), &name)
 }
 
 fn statistics(log: &RunTable) -> Vec<&run_table::Column> {
@@ -105,14 +91,6 @@ fn statistics(log: &RunTable) -> Vec<&run_table::Column> {
     found.retain(|column| column.basis == Basis::Computed && STATISTICS.contains(&column.meaning));
     found.sort_by_key(|column| (&column.series, column.meaning));
     found
-}
-
-pub(super) fn without_interval(value: f64) -> Estimate {
-    Estimate {
-        value,
-        interval: None,
-        trials: 1,
-    }
 }
 
 fn has_error_rate(aggregates: &[Aggregate]) -> bool {

@@ -1,7 +1,7 @@
 //! A user's table as the input of `telegraft table` and `telegraft plot`.
 
 use telegraft_formats::results::{Percentile, SettingValue};
-use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
+use telegraft_formats::run_table::{Basis, Column, Meaning, Requests, RunTable};
 
 use super::figures::{
     Measure, MetricNames, columns, latency_names, measures, other_measures, outcome_measures,
@@ -10,14 +10,14 @@ use super::figures::{
 use super::{marks, notes, request_notes, throughput_notes};
 use crate::groups::distortion::Distortion;
 use crate::groups::metric::parse_percentile;
-use crate::lists::{grouped_by, join_non_empty, span, text_if};
+use crate::lists::{join_non_empty, span, text_if};
 use crate::number::all_digits;
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
 use crate::report::query::Filter;
 use crate::report::query::dataset::{
     Annotations, Dataset, Dimension, DimensionKind, Distribution, Flag, Level, MetricInfo,
-    MetricKind, Reading, Row, same_name,
+    MetricKind, Reading, Row, same_name, without_interval,
 };
 use crate::report::wording::units::{MS, Units};
 use crate::stats::{Estimate, Sample};
@@ -30,10 +30,14 @@ pub(super) const WITHOUT_LATENCY: &str = "without_latency";
 pub(super) const ERRORS_PERCENT: &str = "errors_percent";
 pub(super) const OPS_PER_S: &str = "ops_per_s";
 
+/// Their names on the command line.
+const ERROR_RATE: &str = "error-rate";
+const THROUGHPUT: &str = "throughput";
+
 const MAXIMUM: Percentile = Percentile::per_mille(1000);
 
 pub(crate) struct UserDataset<'t> {
-    table: &'t RunTable,
+    pub(super) table: &'t RunTable,
     measures: Vec<(MetricInfo, Measure<'t>)>,
     /// The reasons to mark each row.
     marks: Vec<Vec<Distortion>>,
@@ -67,10 +71,8 @@ impl<'t> UserDataset<'t> {
     }
 
     fn measure(&self, metric: &MetricInfo) -> Option<&Measure<'t>> {
-        let (_, measure) = self
-            .measures
-            .iter()
-            .find(|(info, _)| info.key == metric.key)?;
+        let mut all = self.measures.iter();
+        let (_, measure) = all.find(|(info, _)| info.key == metric.key)?;
         Some(measure)
     }
 
@@ -152,6 +154,7 @@ impl<'t> UserDataset<'t> {
                 _ if column.has_text() => DimensionKind::Subject,
                 _ => DimensionKind::Plain,
             },
+            is_outcome: column.basis == Basis::Outcome,
             setting: None,
             levels: first_rows
                 .map(|row| level(column, row, ranks[row]))
@@ -208,35 +211,23 @@ fn measure_info(measure: &Measure<'_>) -> MetricInfo {
     }
 }
 
-fn has_outcome_rows(table: &RunTable) -> bool {
+/// Returns the metrics that a log has besides its latencies.
+fn log_metrics(table: &RunTable, log: &Requests) -> Vec<MetricInfo> {
+    let count = |name| metric_info(name, name, plain_units(""), MetricKind::Count);
+    let mut metrics = vec![count(REQUESTS), count(WITHOUT_LATENCY)];
     let mut columns = table.columns.iter();
-    columns.any(|column| column.basis == Basis::Outcome)
-}
-
-fn throughput_info(table: &RunTable) -> MetricInfo {
-    let scope = text_if(has_outcome_rows(table), " of all successes");
-    MetricInfo {
-        header: format!("throughput{scope}"),
-        ..metric_info(
-            "throughput",
-            OPS_PER_S,
-            plain_units("ops/s"),
-            MetricKind::Other,
-        )
+    let has_outcome_rows = columns.any(|column| column.basis == Basis::Outcome);
+    let rate = |name: &str, key, unit, scope| MetricInfo {
+        header: name.replace('-', " ") + &text_if(has_outcome_rows, scope),
+        ..metric_info(name, key, plain_units(unit), MetricKind::Other)
+    };
+    if log.rows.iter().any(|row| row.error_percent.is_some()) {
+        metrics.push(rate(ERROR_RATE, ERRORS_PERCENT, "%", " over all outcomes"));
     }
-}
-
-fn error_rate_info(table: &RunTable) -> MetricInfo {
-    let scope = text_if(has_outcome_rows(table), " over all outcomes");
-    MetricInfo {
-        header: format!("error rate{scope}"),
-        ..metric_info(
-            "error-rate",
-            ERRORS_PERCENT,
-            plain_units("%"),
-            MetricKind::Other,
-        )
+    if log.has_times() {
+        metrics.push(rate(THROUGHPUT, OPS_PER_S, "ops/s", " of all successes"));
     }
+    metrics
 }
 
 fn percentile_info(measure: &Measure<'_>, percentile: Percentile) -> MetricInfo {
@@ -268,16 +259,8 @@ impl Dataset for UserDataset<'_> {
             self.request_latencies()
                 .map(|measure| percentile_info(measure, MAXIMUM)),
         );
-        if let Some(requests) = &self.table.requests {
-            for name in [REQUESTS, WITHOUT_LATENCY] {
-                metrics.push(metric_info(name, name, plain_units(""), MetricKind::Count));
-            }
-            if requests.rows.iter().any(|row| row.error_percent.is_some()) {
-                metrics.push(error_rate_info(self.table));
-            }
-            if requests.has_times() {
-                metrics.push(throughput_info(self.table));
-            }
+        if let Some(log) = &self.table.requests {
+            metrics.extend(log_metrics(self.table, log));
         }
         metrics
     }
@@ -308,11 +291,7 @@ impl Dataset for UserDataset<'_> {
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
         let estimate = match self.measure(metric) {
             Some(measure) => measure.displayed_estimate(&self.table.configurations[row]),
-            None => self.request_log_value(row, metric).map(|value| Estimate {
-                value,
-                interval: None,
-                trials: 1,
-            }),
+            None => (self.request_log_value(row, metric)).map(|value| without_interval(value, 1)),
         };
         Some(Reading {
             estimate,
@@ -337,36 +316,13 @@ impl Dataset for UserDataset<'_> {
             .collect()
     }
 
-    fn outcome_groups(&self, rows: &[Row]) -> Vec<Vec<Row>> {
-        let mut settings = columns(self.table, Meaning::is_setting);
-        settings.retain(|column| column.splits_all_outcomes());
-        grouped_by(rows.to_vec(), |row| {
-            let first = self.table.configurations[*row][0];
-            settings
-                .iter()
-                .map(|column| &column.texts[first])
-                .collect::<Vec<_>>()
-        })
+    fn is_shared_by_outcomes(&self, metric: &MetricInfo) -> bool {
+        self.table.requests.is_some() && [OPS_PER_S, ERRORS_PERCENT].contains(&metric.key.as_str())
     }
 
-    fn is_outcome(&self, dimension: &Dimension) -> bool {
-        let mut columns = self.table.columns.iter();
-        columns.any(|column| {
-            column.basis == Basis::Outcome && one_line(&column.name) == dimension.name
-        })
-    }
-
-    fn representatives(&self, rows: &[Row], metric: &MetricInfo) -> Option<Vec<Row>> {
-        let counts = &self.table.requests.as_ref()?.rows;
-        if ![OPS_PER_S, ERRORS_PERCENT].contains(&metric.key.as_str()) {
-            return None;
-        }
-        let with_most_successes = |outcomes: Vec<Row>| {
-            let successes = |row: &Row| counts[*row].requests - counts[*row].failed;
-            outcomes.into_iter().max_by_key(successes)
-        };
-        let groups = self.outcome_groups(rows).into_iter();
-        Some(groups.filter_map(with_most_successes).collect())
+    fn successes(&self, row: Row) -> usize {
+        let counts = self.table.requests.as_ref().map(|log| log.rows[row]);
+        counts.map_or(0, |counts| counts.requests - counts.failed)
     }
 
     fn missing_metric_advice(&self, name: &str, rows: &[Row]) -> Option<String> {
@@ -374,10 +330,10 @@ impl Dataset for UserDataset<'_> {
         let requests = table.requests.as_ref()?;
         let unknown_outcome = request_notes::unknown_outcome_warning(table, requests);
         let mut advice = Vec::new();
-        if same_name(name, &throughput_info(table).name) {
+        if same_name(name, THROUGHPUT) {
             advice.extend(request_notes::missing_times_advice(table, requests).or(unknown_outcome));
             advice.extend(throughput_notes::obstacle_warnings(table, requests));
-        } else if same_name(name, &error_rate_info(table).name) {
+        } else if same_name(name, ERROR_RATE) {
             advice.extend(unknown_outcome.or_else(|| request_notes::no_failure_note(table)));
         }
         (!advice.is_empty()).then(|| join_non_empty(advice.iter().map(Text::terminal), " "))

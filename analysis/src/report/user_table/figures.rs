@@ -3,9 +3,10 @@
 use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
 
 use crate::number::{Number, mean};
-use crate::report::document::Cell;
 use crate::report::document::text::one_line;
+use crate::report::document::{self, Cell};
 use crate::report::query::View;
+use crate::report::query::dataset::without_interval;
 use crate::report::wording::phrases::pluralize;
 use crate::report::wording::units::{MS, NS, US, Unit, Units};
 use crate::stats::{Estimate, Sample};
@@ -31,13 +32,19 @@ pub(super) struct MetricNames {
 
 /// Returns the columns whose meaning `is_wanted`, in the order of a report.
 pub(super) fn columns(table: &RunTable, is_wanted: fn(Meaning) -> bool) -> Vec<&Column> {
-    let mut found: Vec<&Column> = table
-        .columns
-        .iter()
-        .filter(|column| is_wanted(column.meaning))
-        .collect();
+    let mut found: Vec<&Column> = table.columns.iter().collect();
+    found.retain(|column| is_wanted(column.meaning));
     found.sort_by_key(|column| column.meaning);
     found
+}
+
+pub(super) fn columns_at<'t>(table: &'t RunTable, positions: &[usize]) -> Vec<&'t Column> {
+    positions.iter().map(|at| &table.columns[*at]).collect()
+}
+
+/// Returns the cells that a row has in some columns.
+pub(super) fn texts<'t>(columns: &[&'t Column], row: usize) -> Vec<&'t str> {
+    columns.iter().map(|column| &*column.texts[row]).collect()
 }
 
 /// Returns the rate and latency columns that have a value. The first is the main metric.
@@ -57,38 +64,35 @@ pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
     } else {
         Units::only(MS)
     };
-    let measure = |column: &'t Column| {
-        let column_name = one_line(&column.name);
-        let statistic = column.meaning.to_string();
-        let MetricNames { name, key_stem } = match column.meaning {
-            Meaning::Rate if column.series.is_empty() => MetricNames {
-                name: "throughput".to_owned(),
-                key_stem: "ops_per_s".to_owned(),
-            },
-            // The header may say which operations the rate counts, so it stays the name.
-            Meaning::Rate if rates.len() == 1 && column.basis != Basis::Guessed => MetricNames {
-                name: column_name,
-                key_stem: "ops_per_s".to_owned(),
-            },
-            Meaning::Rate => MetricNames {
-                key_stem: format!("rate_{column_name}"),
-                name: column_name,
-            },
-            _ => latency_names(&column.series, &statistic, &statistic.replace('.', "")),
-        };
-        let units = match column.meaning {
-            Meaning::Rate if column.series.is_empty() => plain_units("ops/s"),
-            Meaning::Rate => plain_units(""),
-            _ => latency_units,
-        };
-        Measure {
-            column,
-            name,
-            key_stem,
-            units,
+    let measure = |column: &'t Column| match column.meaning {
+        Meaning::Rate => rate_measure(column, rates.len() == 1),
+        latency => {
+            let statistic = latency.to_string();
+            let MetricNames { name, key_stem } =
+                latency_names(&column.series, &statistic, &statistic.replace('.', ""));
+            Measure {
+                column,
+                name,
+                key_stem,
+                units: latency_units,
+            }
         }
     };
     metrics.into_iter().map(measure).collect()
+}
+
+fn rate_measure(column: &Column, is_only_rate: bool) -> Measure<'_> {
+    let mut measure = measure_from_header(column, "rate");
+    measure.units = plain_units("");
+    if column.series.is_empty() {
+        measure.name = "throughput".to_owned();
+        measure.units = plain_units("ops/s");
+    }
+    // The header of a series may say which operations the rate counts, so it stays the name.
+    if column.series.is_empty() || is_only_rate && column.basis != Basis::Guessed {
+        measure.key_stem = "ops_per_s".to_owned();
+    }
+    measure
 }
 
 /// Adds a column's series to the name and the key of a statistic: `read p99` and `p99_read`.
@@ -151,12 +155,9 @@ impl Measure<'_> {
         view.metric_argument(&self.name, &self.units.key(&self.key_stem))
     }
 
-    /// Returns the name with the unit.
-    pub(super) fn axis(&self) -> String {
-        match self.units.symbol() {
-            "" => self.name.clone(),
-            unit => format!("{} ({unit})", self.name),
-        }
+    /// Returns the columns of the value and of its interval.
+    pub(super) fn columns(&self) -> Vec<document::Column> {
+        self.units.columns(&self.key_stem, &self.name, None)
     }
 
     /// Returns the mean of rates, and the geometric mean of latencies. A latency of 0 has no
@@ -179,11 +180,7 @@ impl Measure<'_> {
         }
         // Zeros and negative numbers have a mean, but no interval.
         let trials = self.column.numbers_in(rows);
-        Some(Estimate {
-            value: mean(&trials)?,
-            interval: None,
-            trials: trials.len(),
-        })
+        Some(without_interval(mean(&trials)?, trials.len()))
     }
 
     /// Returns the estimate in the displayed unit.
