@@ -1,6 +1,6 @@
 //! Text with code and emphasis, for all output formats.
 
-use super::{MARK, TableId};
+use super::MARK;
 
 /// The columns of a narrow terminal.
 pub(crate) const WIDTH: usize = 80;
@@ -10,8 +10,6 @@ pub(crate) const WIDTH: usize = 80;
 pub(crate) struct Text {
     spans: Vec<Span>,
     is_marked: bool,
-    /// See [`Text::table_reference`].
-    referenced_table: Option<TableId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,8 +17,6 @@ pub(crate) enum Span {
     Plain(String),
     Code(String),
     Emphasis(String),
-    /// The title of a table on the same page. HTML links to it.
-    Table(TableId),
 }
 
 impl Text {
@@ -58,7 +54,6 @@ impl Text {
         Text {
             spans,
             is_marked: source.contains(MARK),
-            referenced_table: None,
         }
     }
 
@@ -89,29 +84,6 @@ impl Text {
 
     pub(crate) fn emphasis(text: impl Into<String>) -> Self {
         Text::from_span(Span::Emphasis(text.into()))
-    }
-
-    /// Creates the title of a table on the same page.
-    pub(crate) fn table(id: TableId) -> Self {
-        Text::from_span(Span::Table(id))
-    }
-
-    /// Names the table that stands in place of a finding, with its file. Pages link to it instead.
-    pub(crate) fn table_reference(id: TableId) -> Self {
-        let sentence = format!(
-            "See the table “{}” (tables/{}.md, written by telegraft report).",
-            id.title(),
-            <&str>::from(id)
-        );
-        Text {
-            referenced_table: Some(id),
-            ..Text::plain(sentence)
-        }
-    }
-
-    /// Returns the table whose [`Text::table_reference`] this is.
-    pub(crate) fn referenced_table(&self) -> Option<TableId> {
-        self.referenced_table
     }
 
     /// Removes spaces at the beginning.
@@ -176,7 +148,6 @@ impl Text {
     pub(crate) fn then(mut self, more: Text) -> Self {
         self.spans.extend(more.spans);
         self.is_marked |= more.is_marked;
-        self.referenced_table = None;
         self
     }
 
@@ -194,7 +165,6 @@ impl Text {
             // A backtick would end the code, and code has no escapes.
             Span::Code(text) => format!("`{}`", one_line(text).replace('`', "'")),
             Span::Emphasis(text) => format!("*{}*", escape(text)),
-            Span::Table(id) => escape(id.title()),
         };
         escape_block_marker(self.spans.iter().map(span).collect())
     }
@@ -208,7 +178,6 @@ impl Text {
     pub(crate) fn content(&self) -> String {
         let span = |span: &Span| match span {
             Span::Plain(text) | Span::Code(text) | Span::Emphasis(text) => text.clone(),
-            Span::Table(id) => id.title().to_owned(),
         };
         self.spans.iter().map(span).collect()
     }

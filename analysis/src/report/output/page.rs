@@ -1,9 +1,9 @@
 //! What `report.html` and `report.md` show of a document.
 
-use crate::report::document::{Block, Document, Figure, Section, Table, TableId, Text};
+use crate::report::document::{Block, Document, Figure, Section, Text};
 
 /// Arranges a document for HTML and Markdown. A plot that repeats an earlier one is replaced by
-/// its file name, and an answer that names a table's file links to the table instead.
+/// its file name.
 pub(super) fn arrange(document: &Document) -> Document {
     let shown = document.without_blanks();
     let figures = shown.figures();
@@ -12,35 +12,7 @@ pub(super) fn arrange(document: &Document) -> Document {
     for section in page.sections.iter_mut().filter(|one| !one.is_experiment) {
         replace_repeated_plots(section, &figures);
     }
-    let tables: Vec<TableId> = shown.tables().into_iter().filter_map(Table::id).collect();
-    link_tables(&mut page.lead, &mut page.sections, &tables);
     page.arranged()
-}
-
-/// Replaces each answer that names a table's file by one that links to the table on the page.
-fn link_tables(blocks: &mut [Block], sections: &mut [Section], tables: &[TableId]) {
-    for block in blocks {
-        let answers: Vec<&mut Text> = match block {
-            Block::Answer(text) => vec![text],
-            Block::List(texts) => texts.iter_mut().collect(),
-            Block::Links(links) => links.iter_mut().map(|link| &mut link.text).collect(),
-            _ => Vec::new(),
-        };
-        for answer in answers {
-            let Some(id) = answer.referenced_table() else {
-                continue;
-            };
-            *answer = if tables.contains(&id) {
-                let start = Text::plain("See the table “");
-                start.then(Text::table(id)).then(Text::plain("”."))
-            } else {
-                Text::plain(format!("The table “{}” has no values.", id.title()))
-            };
-        }
-    }
-    for section in sections {
-        link_tables(&mut section.blocks, &mut section.sections, tables);
-    }
 }
 
 fn replace_repeated_plots(section: &mut Section, figures: &[&Figure]) {

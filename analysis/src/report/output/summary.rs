@@ -191,7 +191,6 @@ fn wrapped(texts: &[Text]) -> Vec<String> {
     let unbroken = |span: &Span| match span {
         Span::Code(code) => code.replace(' ', "\u{a0}"),
         Span::Plain(text) | Span::Emphasis(text) => text.clone(),
-        Span::Table(id) => id.title().to_owned(),
     };
     let mut lines = Vec::new();
     for text in texts {

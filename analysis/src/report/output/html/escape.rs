@@ -17,10 +17,6 @@ pub(super) fn marked_up(text: &Text) -> String {
         Span::Plain(text) => escaped_line(text),
         Span::Code(text) => format!("<code>{}</code>", escape_with_marks(text)),
         Span::Emphasis(text) => format!("<em>{}</em>", escaped_line(text)),
-        Span::Table(id) => {
-            let name: &str = id.into();
-            format!("<a href=\"#table-{name}\">{}</a>", escaped_line(id.title()))
-        }
     };
     text.spans().iter().map(span).collect()
 }

@@ -33,7 +33,6 @@ pub(in crate::report) fn marked_up(spans: &[Span]) -> String {
         Span::Plain(text) => escape(&with_tied_units(text)),
         Span::Code(text) => format!("\\texttt{{{}}}", escape_code(text)),
         Span::Emphasis(text) => format!("\\emph{{{}}}", escape(text)),
-        Span::Table(id) => escape(id.title()),
     };
     spans.iter().map(span).collect()
 }
