@@ -510,15 +510,19 @@ pub(super) fn replicas_conclusion(context: &Context<'_>) -> Option<Conclusion> {
     let mut sentences = replicas::effect(context, &curves[0])?.with_caveats();
     let lesson = sentences.remove(0);
     sentences.extend(leader_cpu_cost(context, small, large));
+    if site::is_local(large.runs[0]) {
+        sentences.push("All replicas shared one machine.".to_owned());
+    }
     sentences.extend(replicas::contention(context, &curves[0]));
     if let Some(unlimited) = curves.get(1)
         && let Some(finding) = replicas::effect(context, unlimited)
     {
+        let contention = sharing::contention(context, unlimited);
         sentences.push(format!(
-            "Without CPU limits, {}",
+            "Without CPU limits, {}{}",
+            contention.map_or(String::new(), |clause| format!("{clause}: ")),
             uncapitalized(&finding.text())
         ));
-        sentences.extend(replicas::contention(context, unlimited));
     }
     let size = large.config().replicas;
     if let tolerated @ 1.. = (size - 1) / 2 {

@@ -93,8 +93,6 @@ pub(super) enum Content {
     },
     /// One metric of larger clusters, relative to the smallest.
     Sizes {
-        /// Begins the sentence, to tell it from a similar one. May be empty.
-        condition: String,
         smallest: String,
         /// Each has its number of replicas. There is at least one.
         larger: Vec<(usize, Difference)>,

@@ -135,7 +135,7 @@ impl<'c, 'a> Selection<'c, 'a> {
         Finding {
             anchor,
             qualifiers,
-            caveats: present([few_trials.map(|few| format!("A value from {few} has no CI."))]),
+            caveats: present([few_trials.map(|few| format!("With only {few}, there is no CI."))]),
             marks: Marks::new(context, &self.quoted, &measured),
             content: Content::Readings {
                 faults,

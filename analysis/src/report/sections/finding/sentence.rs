@@ -101,22 +101,13 @@ impl Finding {
                     None => present([Some(capitalized(&clauses) + "."), set_up]),
                 }
             }
-            Content::Sizes {
-                condition,
-                smallest,
-                larger,
-            } => {
+            Content::Sizes { smallest, larger } => {
                 let first = if form == Form::Short {
                     larger.len() - 1
                 } else {
                     0
                 };
-                vec![sizes_sentence(
-                    condition,
-                    smallest,
-                    &larger[first..],
-                    qualifiers,
-                )]
+                vec![sizes_sentence(smallest, &larger[first..], qualifiers)]
             }
             Content::Answer { full, .. } if form == Form::Full => vec![full.clone()],
             Content::Answer { short, .. } => present([Some(short.clone()), set_up]),
@@ -170,12 +161,7 @@ impl Step {
 }
 
 /// For example `Compared with 1 replica, throughput is 34 % lower with 3 replicas (write-heavy).`
-fn sizes_sentence(
-    condition: &str,
-    smallest: &str,
-    larger: &[(usize, Difference)],
-    qualifiers: &str,
-) -> String {
+fn sizes_sentence(smallest: &str, larger: &[(usize, Difference)], qualifiers: &str) -> String {
     let ratios: Vec<Difference> = larger.iter().map(|(_, ratio)| *ratio).collect();
     let metric = ratios[0].metric;
     let unit = text_if(metric == Metric::OkPerS, PER_SECOND);
@@ -187,7 +173,6 @@ fn sizes_sentence(
         metric.header(),
         series(changes)
     );
-    let text = join_non_empty([condition.to_owned(), text], ", ");
     ended_comparison(&text, &[qualifiers.to_owned()], &ratios)
 }
 

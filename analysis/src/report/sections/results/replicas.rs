@@ -177,7 +177,7 @@ pub(crate) fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<Find
     effect_under(context, sizes, None)
 }
 
-/// Like [`effect`], with a sentence that begins with the setting `limit`.
+/// Like [`effect`], with the setting `limit` at the beginning of the sentence.
 fn effect_under(
     context: &Context<'_>,
     sizes: &[&Group<'_>],
@@ -216,14 +216,14 @@ fn effect_under(
         let workload = smallest.config().workload.clone();
         [vec![workload], describe(context, smallest, &omitted)].concat()
     });
+    let under_limit = limit.map_or(String::new(), |limit| {
+        format!(" under {}", phrases::setting(limit, smallest.config()))
+    });
     let delayed_acks = waits_for_ack(smallest).then(|| DELAYED_ACKS.to_owned());
     Some(Finding {
         anchor: "replicas",
         content: Content::Sizes {
-            condition: limit.map_or(String::new(), |limit| {
-                format!("under {}", phrases::setting(limit, smallest.config()))
-            }),
-            smallest: phrases::replicas(context, smallest),
+            smallest: phrases::replicas(context, smallest) + &under_limit,
             larger,
         },
         qualifiers: Qualifiers::of_part(&load, &settings),

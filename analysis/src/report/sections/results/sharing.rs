@@ -41,7 +41,7 @@ pub(crate) fn has_cpu_contention(context: &Context<'_>, group: &Group<'_>) -> bo
 }
 
 /// Returns a clause if the replicas of the largest cluster competed for CPUs.
-pub(super) fn contention(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<&'static str> {
+pub(crate) fn contention(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<&'static str> {
     let largest = sizes.last()?;
     // `--cpus` applies to the whole suite. A user's program may not survive the throttling.
     let can_limit = context.groups.iter().all(|group| {
