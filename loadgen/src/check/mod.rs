@@ -10,4 +10,7 @@
 pub(crate) mod disk_writers;
 pub(crate) mod flushes;
 pub mod interface;
+mod reason;
 pub(crate) mod status_time;
+
+pub use reason::Reason;

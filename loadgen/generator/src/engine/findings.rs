@@ -8,14 +8,14 @@ const MAX_EXAMPLES: usize = 5;
 
 /// Findings of a check.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Findings {
+pub struct Findings<T = String> {
     count: u64,
-    examples: Vec<String>,
+    examples: Vec<T>,
 }
 
-impl Findings {
+impl<T> Findings<T> {
     /// Adds a finding. `text` is called only if the text is kept.
-    pub fn add(&mut self, text: impl FnOnce() -> String) {
+    pub fn add(&mut self, text: impl FnOnce() -> T) {
         self.count += 1;
         if self.examples.len() < MAX_EXAMPLES {
             self.examples.push(text());
@@ -23,7 +23,7 @@ impl Findings {
     }
 
     /// Adds the findings of `other`.
-    pub fn merge(&mut self, other: Findings) {
+    pub fn merge(&mut self, other: Findings<T>) {
         self.count += other.count;
         let free = MAX_EXAMPLES.saturating_sub(self.examples.len());
         self.examples.extend(other.examples.into_iter().take(free));
@@ -40,7 +40,7 @@ impl Findings {
     }
 
     /// The texts of the first findings.
-    pub fn examples(&self) -> &[String] {
+    pub fn examples(&self) -> &[T] {
         &self.examples
     }
 }

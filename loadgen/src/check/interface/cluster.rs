@@ -167,10 +167,9 @@ impl<'a> Cluster<'a> {
             };
             if stall_detector.has_stalled(&statuses) {
                 let ids: Vec<_> = statuses.keys().copied().collect();
-                let states = stall_detector.explain(&statuses, &ids);
-                let index = room.index;
-                let defect =
-                    Defect::Stalled(format!("\n  the last send got the index {index}{states}"));
+                let headline = format!("\n  the last send got the index {}", room.index);
+                let reason = stall_detector.explain(&headline, &statuses, &ids);
+                let defect = Defect::Stalled(reason.to_string());
                 return Err(ConformanceError { replica, defect });
             }
             if let Some((id, term)) = stall_detector.leader_to_read(&statuses) {

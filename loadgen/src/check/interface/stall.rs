@@ -7,8 +7,9 @@ use std::time::Duration;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::workload::counted;
 use telegraft_generator::driver::telegraft::inspector::{Status, Statuses, leader};
-use telegraft_history::USUAL_CAUSE;
 use tokio::time::Instant;
+
+use crate::check::Reason;
 
 /// How long a leader may take to lower nextIndex by one. Figure 2 allows one step for each
 /// heartbeat, which no status shows.
@@ -100,10 +101,10 @@ impl StallDetector {
         }
     }
 
-    /// Describes the whole wait, whose last poll of the replicas `ids` gave `statuses`. ⚠ A single
-    /// poll may show a transient state, so only a state that has lasted for half of the timeout
-    /// points to a cause.
-    pub(crate) fn explain(&self, statuses: &Statuses, ids: &[NodeId]) -> String {
+    /// Describes the whole wait below `headline`. The last poll of the replicas `ids` gave
+    /// `statuses`. ⚠ A single poll may show a transient state, so only a state that has lasted for
+    /// half of the timeout points to a cause.
+    pub(crate) fn explain(&self, headline: &str, statuses: &Statuses, ids: &[NodeId]) -> Reason {
         let waited = self.began.elapsed();
         let unchanged = self.changed_at.elapsed();
         let cause = if unchanged >= self.stall_timeout / 2 {
@@ -111,14 +112,14 @@ impl StallDetector {
         } else {
             None
         };
-        format!(
-            "\n  In {:.0} s, {} had a leader. No role, term or applied_index changed in the last {:.0} s.{}{}",
+        let text = format!(
+            "{headline}\n  In {:.0} s, {} had a leader. No role, term or applied_index changed in the last {:.0} s.{}",
             waited.as_secs_f64(),
             counted(self.led_terms.len(), "term"),
             unchanged.as_secs_f64(),
             describe(statuses, ids),
-            conclusion(cause)
-        )
+        );
+        stall_reason(text, cause)
     }
 
     /// Returns true once, after a third of the timeout. The caller then sends requests to the
@@ -173,11 +174,11 @@ pub(crate) fn describe(statuses: &Statuses, ids: &[NodeId]) -> String {
     lines.collect()
 }
 
-/// Returns the last line of the report of a stall.
-pub(crate) fn conclusion(cause: Option<&str>) -> String {
+/// Ends the description of a stall with its cause, or says that none is known.
+pub(crate) fn stall_reason(text: String, cause: Option<&str>) -> Reason {
     match cause {
-        Some(cause) => format!("\n  {USUAL_CAUSE} {cause}"),
-        None => "\n  The cause is unclear.".to_owned(),
+        Some(cause) => Reason::new(text, cause),
+        None => Reason::from(text + "\n  The cause is unclear."),
     }
 }
 
@@ -245,12 +246,12 @@ mod tests {
     }
 
     /// Polls replicas 1 and 2 each second until the wait is over, and returns its report.
-    async fn report(poll: impl Fn(u64) -> Vec<(u64, u64, u64)>) -> String {
+    async fn report(poll: impl Fn(u64) -> Vec<(u64, u64, u64)>) -> Reason {
         let mut detector = StallDetector::new(Duration::from_secs(5));
         for second in 0..100 {
             let statuses = statuses(&poll(second));
             if detector.has_stalled(&statuses) {
-                return detector.explain(&statuses, &[1, 2]);
+                return detector.explain("stalled", &statuses, &[1, 2]);
             }
             advance(Duration::from_secs(1)).await;
         }
@@ -271,18 +272,21 @@ mod tests {
             (&[(2, 7, 7), (2, 9, 9)], None),
             (&[(2, 9, 9), (2, 9, 9)], None),
         ] {
-            let text = report(|_| replicas.to_vec()).await;
-            assert!(text.ends_with(&conclusion(cause)), "{text}");
+            let reason = report(|_| replicas.to_vec()).await;
+            assert_eq!(reason.usual_cause.as_deref(), cause, "{reason}");
         }
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_state_that_changes_names_no_cause() {
         let elections = report(|second| vec![(second, 8, 9), (second, 8, 9)]).await;
-        assert!(elections.contains("6 terms had a leader"), "{elections}");
-        assert!(elections.ends_with(&conclusion(None)), "{elections}");
+        assert!(
+            elections.text.contains("6 terms had a leader"),
+            "{elections}"
+        );
+        assert_eq!(elections.usual_cause, None);
         let one_missed_poll = |second| vec![(2, 9, 9); if second < 5 { 2 } else { 1 }];
-        assert!(report(one_missed_poll).await.ends_with(&conclusion(None)));
+        assert_eq!(report(one_missed_poll).await.usual_cause, None);
     }
 
     /// Polls each second, and returns the seconds after which a wait with a timeout of 5 s is over.

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use rand::rngs::SysError;
 use rustix::io::Errno;
 use telegraft_cluster::local::LocalError;
 use telegraft_formats::results::ResultsError;
@@ -13,6 +12,7 @@ use telegraft_generator::driver::telegraft::routes::RoutesError;
 use telegraft_generator::driver::{Failed, SetUpError};
 use tokio::task::JoinError;
 
+use crate::check::Reason;
 use crate::faults::FaultError;
 use crate::faults::schedule::TooShort;
 use crate::jobs::JobError;
@@ -23,10 +23,7 @@ pub enum StressError {
     /// The options make no sense, or this machine does not allow them.
     #[error(transparent)]
     Usage(#[from] UsageError),
-    /// The system gives no random numbers for the seed.
-    #[error("cannot get random numbers from the OS: {0}")]
-    Random(SysError),
-    /// The result directory cannot be prepared.
+    /// The seed or the result directory cannot be prepared.
     #[error(transparent)]
     Job(#[from] JobError),
     /// A local cluster could not be started.
@@ -153,17 +150,10 @@ pub enum RunFailure {
     /// The users, rooms and sessions could not be created.
     #[error(transparent)]
     SetUp(#[from] SetUpError),
-    /// The cluster did not recover after the faults.
-    #[error("the cluster did not recover within {} s:{replicas}", limit.as_secs())]
-    NotHealed {
-        /// How long the run waited.
-        limit: Duration,
-        /// The state of each replica.
-        replicas: String,
-    },
-    /// A connected majority with a leader has served no client during a fault.
+    /// A connected majority with a leader has served no client during a fault, or the cluster did
+    /// not recover after the faults.
     #[error("{0}")]
-    Stalled(String),
+    Stalled(Reason),
     /// A replica that was removed did not join again after the faults.
     #[error("not all replicas rejoined within {} s", .0.as_secs())]
     NotMembers(Duration),
@@ -202,6 +192,15 @@ pub enum RunFailure {
     /// A result file could not be written.
     #[error(transparent)]
     Results(#[from] ResultsError),
+}
+
+impl From<RunFailure> for Reason {
+    fn from(failure: RunFailure) -> Reason {
+        match failure {
+            RunFailure::Stalled(reason) => reason,
+            other => Reason::from(other.to_string()),
+        }
+    }
 }
 
 /// Why a read gives no page.

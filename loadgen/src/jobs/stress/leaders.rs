@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use telegraft_cluster::raft::NodeId;
 use telegraft_generator::driver::telegraft::inspector::Statuses;
-use telegraft_history::USUAL_CAUSE;
 use tokio::time::Instant;
+
+use crate::check::Reason;
 
 /// ⚠ A replica counts as the leader of a term only after it has said so for this long, in each of
 /// at least [`MIN_POLLS`] polls. A correct program may show its old role with its new term, for
@@ -47,7 +48,7 @@ struct Claim {
 
 impl Leaders {
     /// Records a poll. Returns a violation the first time that two replicas have led one term.
-    pub(super) fn record_poll(&mut self, statuses: &Statuses, now: Instant) -> Option<String> {
+    pub(super) fn record_poll(&mut self, statuses: &Statuses, now: Instant) -> Option<Reason> {
         self.claims.retain(|id, claim| {
             let status = statuses.get(id);
             status.is_some_and(|status| status.leads() && status.term == claim.term)
@@ -71,7 +72,7 @@ impl Leaders {
             }
             if first_leader != id && self.has_terms && !self.has_reported {
                 self.has_reported = true;
-                return Some(two_leaders_text(first_leader, id, term));
+                return Some(two_leaders(first_leader, id, term));
             }
         }
         None
@@ -85,28 +86,31 @@ impl Leaders {
         id: NodeId,
         incarnation: u64,
         term: u64,
-    ) -> Option<String> {
+    ) -> Option<Reason> {
         let earlier = self.terms.insert(id, ObservedTerm { incarnation, term })?;
         let earlier_term = earlier.term;
         if earlier.incarnation != incarnation || term >= earlier_term {
             return None;
         }
-        Some(format!(
+        let text = format!(
             "term-went-down: The status of replica {id} had term {earlier_term}, and later term {term}, without a restart.\n  \
-             The rule: currentTerm never decreases.\n  \
-             {USUAL_CAUSE} A replica takes the term of an old reply or request. It must compare that term with currentTerm \
-             when the message arrives (Raft paper, Figure 2)."
-        ))
+             The rule: currentTerm never decreases."
+        );
+        let cause = "A replica takes the term of an old reply or request. It must compare that term with currentTerm \
+                     when the message arrives (Raft paper, Figure 2).";
+        Some(Reason::new(text, cause))
     }
 }
 
-fn two_leaders_text(first: NodeId, second: NodeId, term: u64) -> String {
-    format!(
+fn two_leaders(first: NodeId, second: NodeId, term: u64) -> Reason {
+    let text = format!(
         "two-leaders: Replicas {first} and {second} both led term {term}. Each said so in its status for at least {} \
-         s.\n  The rule: At most one leader is elected in a term.\n  {USUAL_CAUSE} A term or vote was not persisted, too \
-         few votes or stale ones counted, or a leader took a higher term and did not step down (Raft paper, Figure 2).",
+         s.\n  The rule: At most one leader is elected in a term.",
         CONFIRMATION.as_secs()
-    )
+    );
+    let cause = "A term or vote was not persisted, too few votes or stale ones counted, or a leader took a higher \
+                 term and did not step down (Raft paper, Figure 2).";
+    Reason::new(text, cause)
 }
 
 #[cfg(test)]

@@ -176,12 +176,12 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
             Ok(None) => {}
             Err(error) => {
                 let why = format!("the replicas' data is not kept: {error}");
-                output.failures.push(why);
+                output.failures.push(why.into());
             }
         }
     }
     if let Err(error) = cluster.stop().await {
-        output.failures.push(format!("stopping: {error}"));
+        output.failures.push(format!("stopping: {error}").into());
     }
     let facts = RunFacts {
         plan: &plan,
@@ -190,7 +190,7 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
         hosts,
         output: &output,
     };
-    let verdict = facts.verdict(check);
+    let (verdict, reasons) = facts.verdict(check);
     verdict::write(results, &verdict)?;
     let mut events = [output.events.as_slice(), &output.leader_changes].concat();
     events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
@@ -204,15 +204,7 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
         // Nothing needs the replicas' data any more.
         let _ = fs::remove_dir_all(&context.data_dir);
     }
-    let elections = output.leader_changes.len();
-    let mut summary = summary::text(
-        &verdict,
-        &plan,
-        elections,
-        &output.live.refused_reads(),
-        results.path(),
-        kept.as_ref(),
-    );
+    let mut summary = summary::text(&facts, &verdict, &reasons, results.path(), kept.as_ref());
     if !paused.is_zero() {
         let pause = Cause::Pause(paused.as_secs_f64());
         summary.push('\n');

@@ -16,6 +16,7 @@ use super::leaders::Leaders;
 use super::nemesis::FaultId;
 use super::stamps::Timestamps;
 use super::successes::Successes;
+use crate::check::Reason;
 use crate::threads::lock;
 
 /// Counters and signals for all parts of a run.
@@ -51,7 +52,7 @@ pub(super) struct LiveState {
     stamps: Mutex<Timestamps>,
     leaders: Mutex<Leaders>,
     /// Responses that are wrong under any fault.
-    violations: Mutex<Findings>,
+    violations: Mutex<Findings<Reason>>,
     /// The rule that the first of the `violations` broke.
     first_broken_rule: OnceLock<BrokenRule>,
     incarnations: Mutex<Incarnations>,
@@ -140,7 +141,7 @@ impl LiveState {
     /// Compares the timestamps on a page with those on earlier pages.
     pub(super) fn compare_timestamps(&self, room: u64, replica: u64, page: &[Message<'_>]) {
         if let Some(difference) = lock(&self.stamps).record_page(room, replica, page) {
-            self.add_violation(|| difference);
+            self.add_violation_of(BrokenRule::Other, || difference);
         }
     }
 
@@ -160,10 +161,10 @@ impl LiveState {
                 term_decrease = term_decrease.or(violation);
             }
         }
-        if let Some(text) = two_leaders {
-            self.add_violation_of(BrokenRule::ElectionSafety, || text);
-        } else if let Some(text) = term_decrease {
-            self.add_violation(|| text);
+        if let Some(reason) = two_leaders {
+            self.add_violation_of(BrokenRule::ElectionSafety, || reason);
+        } else if let Some(reason) = term_decrease {
+            self.add_violation_of(BrokenRule::Other, || reason);
         }
         lock(&self.statuses).clone_from(&statuses);
         statuses
@@ -171,15 +172,15 @@ impl LiveState {
 
     /// Records a response that is wrong under any fault.
     pub(super) fn add_violation(&self, text: impl FnOnce() -> String) {
-        self.add_violation_of(BrokenRule::Other, text);
+        self.add_violation_of(BrokenRule::Other, || text().into());
     }
 
     /// Records a violation, with the rule that it broke.
-    pub(super) fn add_violation_of(&self, rule: BrokenRule, text: impl FnOnce() -> String) {
-        // Lock first, so that the first rule and the first text belong to the same violation.
+    pub(super) fn add_violation_of(&self, rule: BrokenRule, reason: impl FnOnce() -> Reason) {
+        // Lock first, so that the first rule and the first reason belong to the same violation.
         let mut violations = lock(&self.violations);
         self.first_broken_rule.get_or_init(|| rule);
-        violations.add(text);
+        violations.add(reason);
     }
 
     pub(super) fn first_broken_rule(&self) -> Option<BrokenRule> {
@@ -187,7 +188,7 @@ impl LiveState {
     }
 
     /// Returns the violations that were found outside the history so far.
-    pub(super) fn violations(&self) -> Findings {
+    pub(super) fn violations(&self) -> Findings<Reason> {
         lock(&self.violations).clone()
     }
 
@@ -284,7 +285,9 @@ mod tests {
         live.check_poll(async { response(5) }).await;
         let violations = live.violations();
         assert!(
-            violations.examples()[0].contains("term 6, and later term 5"),
+            violations.examples()[0]
+                .text
+                .contains("term 6, and later term 5"),
             "{violations:?}"
         );
     }

@@ -32,6 +32,7 @@ use super::rows::{self, forward_seconds};
 use super::settle::{RECOVERY_TIMEOUT, Readers};
 use super::world::{Accounts, Room, StressWorld, set_up};
 use super::{RunFailure, StressError, files, reread, verdict};
+use crate::check::Reason;
 use crate::faults::Injector;
 use crate::jobs::JobContext;
 use crate::launch::Launcher;
@@ -74,7 +75,7 @@ pub(super) struct StressOutput {
     /// How long the replicas took to recover after the faults.
     pub(super) recovery_time: Option<Duration>,
     /// What failed, apart from consistency violations.
-    pub(super) failures: Vec<String>,
+    pub(super) failures: Vec<Reason>,
 }
 
 /// The clocks when the load begins.
@@ -427,11 +428,7 @@ impl ActiveRun<'_> {
         observed: Observed,
     ) -> StressOutput {
         let world = &load.world;
-        let mut failures: Vec<_> = recovery
-            .failures
-            .iter()
-            .map(RunFailure::to_string)
-            .collect();
+        let mut failures: Vec<_> = recovery.failures.into_iter().map(Reason::from).collect();
         if world.promises.has(Promise::Metrics) {
             let replicas = (1..=self.plan.job.replicas as u64).collect();
             count_checkpoints(&load.inspector, &world.live, replicas).await;
@@ -440,10 +437,10 @@ impl ActiveRun<'_> {
         let died = cluster
             .exited_replicas()
             .into_iter()
-            .map(|(_, message)| message);
+            .map(|(_, message)| Reason::from(message));
         failures.extend(died);
         let links = cluster.link_counts().unwrap_or_else(|error| {
-            failures.push(error.to_string());
+            failures.push(error.to_string().into());
             LinkCounts::default()
         });
         StressOutput {

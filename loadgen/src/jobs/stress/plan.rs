@@ -16,6 +16,7 @@ use super::client::BALLAST_BYTES;
 use super::sequence::FixedSequence;
 use super::{Impossible, Job, StressError, UsageError};
 use crate::faults::schedule::{Schedule, ScheduleOptions, TooShort, is_possible};
+use crate::jobs::JobError;
 
 /// The longest run: half a day.
 const MAX_DURATION: Duration = Duration::from_secs(12 * 60 * 60);
@@ -88,7 +89,7 @@ impl Plan {
         }
         let seed = match job.seed {
             Some(seed) => seed,
-            None => u64::from(SysRng.try_next_u32().map_err(StressError::Random)?),
+            None => u64::from(SysRng.try_next_u32().map_err(JobError::Random)?),
         };
         let mut kinds = Vec::new();
         let mut skipped = Vec::new();

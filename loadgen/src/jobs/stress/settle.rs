@@ -147,10 +147,10 @@ impl Readers {
             }
             previous_index = if caught_up { log_end } else { None };
             if stall_detector.has_stalled(&statuses) {
-                return Err(RunFailure::NotHealed {
-                    limit: stall_detector.began.elapsed(),
-                    replicas: stall_detector.explain(&statuses, &ids),
-                });
+                let waited_s = stall_detector.began.elapsed().as_secs();
+                let headline = format!("the cluster did not recover within {waited_s} s:");
+                let reason = stall_detector.explain(&headline, &statuses, &ids);
+                return Err(RunFailure::Stalled(reason));
             }
             if !caught_up && let Some((id, term)) = stall_detector.leader_to_read(&statuses) {
                 // The page begins after the end of the room, so it is empty.

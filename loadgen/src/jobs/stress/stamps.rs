@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 
 use telegraft_cluster::http::api::Message;
 use telegraft_cluster::raft::NodeId;
-use telegraft_history::USUAL_CAUSE;
 use xxhash_rust::xxh3::xxh3_64;
+
+use crate::check::Reason;
 
 /// The number of messages whose time is remembered: those with the highest seqs.
 const MAX_REMEMBERED: usize = 1 << 14;
@@ -41,7 +42,7 @@ impl Timestamps {
         room: u64,
         replica: NodeId,
         page: &[Message<'_>],
-    ) -> Option<String> {
+    ) -> Option<Reason> {
         if self.has_differed {
             return None;
         }
@@ -69,11 +70,12 @@ impl Timestamps {
     }
 }
 
-fn describe_mismatch(room: u64, seq: u64, first: Timestamp, second: Timestamp) -> String {
-    format!(
+fn describe_mismatch(room: u64, seq: u64, first: Timestamp, second: Timestamp) -> Reason {
+    let text = format!(
         "Seq {seq} of room {room} has sent_at {} at replica {}, and later {} at replica {}.\n  \
-         The rule: All replicas have the same state after the same log entry.\n  \
-         {USUAL_CAUSE} The state machine reads the clock. The leader must put the time into the entry (Raft paper, §2).",
+         The rule: All replicas have the same state after the same log entry.",
         first.sent_at, first.replica, second.sent_at, second.replica
-    )
+    );
+    let cause = "The state machine reads the clock. The leader must put the time into the entry (Raft paper, §2).";
+    Reason::new(text, cause)
 }

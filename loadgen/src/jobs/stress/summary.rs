@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use telegraft_formats::results::stress::{Judgement, StressVerdict};
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::counted;
-use telegraft_history::{Kind, Rule, USUAL_CAUSE};
+use telegraft_history::{Kind, Rule};
 
 use super::plan::Plan;
 use super::situations;
-use super::verdict::MAX_DRAWN;
+use super::verdict::{MAX_DRAWN, RunFacts};
+use crate::check::Reason;
 
 /// The maximum number of violations that are printed, each of another rule. The verdict's file has
 /// more.
@@ -27,16 +28,15 @@ pub(super) struct KeptDirectories {
     pub(super) data: PathBuf,
 }
 
-/// Returns the text of the summary. `elections` is the number of new leaders that were seen during
-/// the load, and `refused` has the reads that got 503.
+/// Returns the text of the summary. `reasons` are those of the verdict.
 pub(super) fn text(
+    facts: &RunFacts<'_>,
     verdict: &StressVerdict,
-    plan: &Plan,
-    elections: usize,
-    refused: &BTreeMap<Kind, u64>,
+    reasons: &[Reason],
     directory: &Path,
     kept: Option<&KeptDirectories>,
 ) -> String {
+    let plan = facts.plan;
     let mut lines = vec![wrapped("", &headline(verdict, plan))];
     let max_staleness_ms = verdict.check.staleness.milliseconds.max;
     if verdict.judgement == Judgement::Consistent && max_staleness_ms > 0 {
@@ -45,7 +45,7 @@ pub(super) fn text(
              up to {max_staleness_ms} ms."
         ));
     }
-    push_reasons(verdict, &mut lines);
+    push_reasons(&verdict.check, reasons, &mut lines);
     lines.push(String::new());
     if let Some(shown) = verdict.check.first_shown()
         && let Some(first) = verdict.check.violations.first()
@@ -56,7 +56,8 @@ pub(super) fn text(
         lines.push(field("First seen", &text));
     }
     push_situations(verdict, plan, &mut lines);
-    push_history_check(&verdict.check, plan, refused, &mut lines);
+    let refused = facts.output.live.refused_reads();
+    push_history_check(&verdict.check, plan, &refused, &mut lines);
     if plan.has(Promise::Subscriptions) {
         let text = format!("{} messages delivered by subscriptions", verdict.delivered);
         lines.push(field("Listeners", &text));
@@ -85,7 +86,7 @@ pub(super) fn text(
     });
     lines.push(field("Faults", &faults.collect::<Vec<_>>().join(", ")));
     if verdict.replicas > 1 {
-        let text = match elections {
+        let text = match facts.output.leader_changes.len() {
             0 => "none seen, so this run says nothing about failover".to_owned(),
             count => format!("{count} seen"),
         };
@@ -150,30 +151,25 @@ fn links_line(verdict: &StressVerdict, plan: &Plan) -> Option<String> {
 
 /// Adds why the judgement is not `consistent`. One bug often breaks a rule many times, so each rule
 /// and each cause appears once.
-fn push_reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
-    let violations = &verdict.check.violations;
-    let (violation_texts, other_reasons) =
-        verdict.reasons.split_at(violations.len().min(MAX_DRAWN));
+fn push_reasons(check: &telegraft_history::Verdict, reasons: &[Reason], lines: &mut Vec<String>) {
+    let violations = &check.violations;
+    let (violation_reasons, other_reasons) = reasons.split_at(violations.len().min(MAX_DRAWN));
     let mut first_per_rule = BTreeMap::new();
-    for (violation, reason) in violations.iter().zip(violation_texts) {
+    for (violation, reason) in violations.iter().zip(violation_reasons) {
         // The order of the rules begins with those that are easiest to understand, such as `lost`.
         let rule = violation.rule.parse::<Rule>().ok();
         first_per_rule.entry(rule).or_insert(reason);
     }
     let first_per_rule = first_per_rule.into_values().take(MAX_VIOLATIONS);
-    let mut causes: BTreeSet<&str> = BTreeSet::new();
+    let mut causes = BTreeSet::new();
     for reason in first_per_rule.chain(other_reasons.iter().take(MAX_REASONS)) {
-        let mut shown = Vec::new();
-        for line in reason.lines() {
-            if causes.contains(line) {
-                continue;
-            }
-            if is_cause_line(line) {
-                causes.insert(line);
-            }
-            shown.push(line);
-        }
-        for (index, line) in shown.into_iter().enumerate() {
+        let is_new_cause = causes.insert(&reason.usual_cause);
+        let shown = if is_new_cause {
+            reason.to_string()
+        } else {
+            reason.text.clone()
+        };
+        for (index, line) in shown.lines().enumerate() {
             lines.push(reason_line(if index == 0 { 2 } else { 4 }, line));
         }
     }
@@ -181,7 +177,7 @@ fn push_reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
         lines.push(format!("  and {} more", other_reasons.len() - MAX_REASONS));
     }
     if violations.len() > 1 {
-        let counts = verdict.check.violated.iter();
+        let counts = check.violated.iter();
         let counts: Vec<String> = counts.map(|(rule, n)| format!("{n} {rule}")).collect();
         lines.push(wrapped("  All violations: ", &counts.join(", ")));
     }
@@ -191,12 +187,6 @@ fn push_reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
 fn reason_line(depth: usize, line: &str) -> String {
     let text = line.trim_start_matches(' ');
     wrapped(&" ".repeat(depth + line.len() - text.len()), text)
-}
-
-/// Whether this line of a violation states its usual cause. A [`telegraft_history::Violation`] has
-/// the cause only in its text, where [`USUAL_CAUSE`] marks it.
-pub(super) fn is_cause_line(line: &str) -> bool {
-    line.trim_start().starts_with(USUAL_CAUSE)
 }
 
 /// Adds a line for each situation of the fixed sequence.
@@ -365,6 +355,26 @@ mod tests {
         assert_eq!(
             reason_line(4, &format!("  see {path}")),
             format!("      see\n      {path}")
+        );
+    }
+
+    #[test]
+    fn a_cause_that_reasons_share_is_shown_once() {
+        let reasons = [
+            Reason::new("first".to_owned(), "shared"),
+            Reason::new("second".to_owned(), "shared"),
+            Reason::new("third".to_owned(), "another"),
+        ];
+        let mut lines = Vec::new();
+        let no_violations = telegraft_history::check(&telegraft_history::History::new());
+        push_reasons(&no_violations, &reasons, &mut lines);
+        let last_words: Vec<_> = lines
+            .iter()
+            .filter_map(|line| line.rsplit(' ').next())
+            .collect();
+        assert_eq!(
+            last_words,
+            ["first", "shared", "second", "third", "another"]
         );
     }
 

@@ -14,6 +14,7 @@ use super::coverage::{unchecked, unchecked_under_faults};
 use super::load::StressOutput;
 use super::plan::Plan;
 use super::{StressError, config};
+use crate::check::Reason;
 
 /// The highest number of violations that are listed and drawn.
 pub(super) const MAX_DRAWN: usize = 20;
@@ -29,8 +30,12 @@ pub(super) struct RunFacts<'a> {
 }
 
 impl RunFacts<'_> {
-    /// Makes the verdict from these values and the check of the history.
-    pub(super) fn verdict(&self, check: telegraft_history::Verdict) -> StressVerdict {
+    /// Makes the verdict from these values and the check of the history. Also returns its reasons,
+    /// which the verdict stores as text.
+    pub(super) fn verdict(
+        &self,
+        check: telegraft_history::Verdict,
+    ) -> (StressVerdict, Vec<Reason>) {
         let output = self.output;
         let wrong_responses = output.live.violations();
         let mut ineffective = Vec::new();
@@ -52,24 +57,23 @@ impl RunFacts<'_> {
             has_failed,
             is_incomplete,
         );
-        let violations = check.violations.iter();
-        let violations =
-            violations.map(|violation| format!("{}: {}", violation.rule, violation.text));
+        let violations = check.violations.iter().map(Reason::from);
         let ineffective = ineffective
             .iter()
             .map(|kind| no_effect_reason(*kind, output));
-        let reasons = violations
+        let reasons: Vec<Reason> = violations
             .take(MAX_DRAWN)
             .chain(wrong_responses.examples().iter().cloned())
-            .chain(output.nemesis.crashes.iter().cloned())
+            .chain(output.nemesis.crashes.iter().cloned().map(Reason::from))
             .chain(output.failures.iter().cloned())
-            .chain(ineffective)
-            .chain(untested);
-        StressVerdict {
+            .chain(ineffective.chain(untested).map(Reason::from))
+            .collect();
+        let texts = |reasons: &[Reason]| reasons.iter().map(Reason::to_string).collect();
+        let verdict = StressVerdict {
             schema_version: SCHEMA_VERSION,
             run_id: self.run_id.to_owned(),
             judgement,
-            reasons: reasons.collect(),
+            reasons: texts(&reasons),
             command: self.plan.command(),
             seed: self.plan.seed,
             replicas: self.plan.job.replicas,
@@ -91,16 +95,17 @@ impl RunFacts<'_> {
             link_totals: output.links.into(),
             heal_ms: output.recovery_time.map(|time| time.as_secs_f64() * 1e3),
             deaths: output.nemesis.crashes.clone(),
-            failures: output.failures.to_vec(),
+            failures: texts(&output.failures),
             wrong_answers: wrong_responses.count(),
-            wrong_examples: wrong_responses.examples().to_vec(),
+            wrong_examples: texts(wrong_responses.examples()),
             retries: output.live.retries.load(Ordering::Relaxed),
             refused_below_window: output.live.rejected_below_window.load(Ordering::Relaxed),
             refused_as_dropped: output.live.reads_of_dropped.load(Ordering::Relaxed),
             checkpoints_received: output.live.checkpoints_received(),
             delivered: output.live.delivered.load(Ordering::Relaxed),
             check,
-        }
+        };
+        (verdict, reasons)
     }
 }
 

@@ -359,8 +359,8 @@ impl Actions for SituationUnderLoad<'_, '_> {
             let idle = stall_detector.leader_idle();
             longest_idle = longest_idle.max(idle);
             if has_stalled && idle >= long_stall {
-                let report = stall_text(idle) + &stall_detector.explain(&statuses, among);
-                self.nemesis.state.stalls.push(RunFailure::Stalled(report));
+                let reason = stall_detector.explain(&stall_text(idle), &statuses, among);
+                self.nemesis.state.stalls.push(RunFailure::Stalled(reason));
                 return Err(ScriptError::LostRace("time ran out"));
             }
             let has_time = Instant::now() < self.deadline || idle >= stall;

@@ -9,15 +9,14 @@ use telegraft_history::{EventType, Rule, Violation};
 
 use super::bugs::{self, Bug};
 use super::harness::Harness;
+use crate::check::Reason;
 use crate::jobs::stress::live::BrokenRule;
-use crate::jobs::stress::summary::is_cause_line;
 use crate::jobs::stress::{StressError, verdict};
 
 /// What an attempt has shown so far.
 pub(super) struct Evidence {
-    /// The wrong responses, and the first violation of each rule. Each begins with the rule's name,
-    /// and ends with its usual cause.
-    violations: Vec<String>,
+    /// The wrong responses, and the first violation of each rule.
+    violations: Vec<Reason>,
     /// The rule that the first violation broke.
     first_rule: Option<BrokenRule>,
     /// Whether the history contradicted itself before the first fault. The situation is not the
@@ -73,11 +72,7 @@ impl Evidence {
         } else {
             readers.live.first_broken_rule()
         };
-        violations.extend(
-            history_violations
-                .iter()
-                .map(|violation| format!("{}: {}", violation.rule, violation.text)),
-        );
+        violations.extend(history_violations.iter().map(Reason::from));
         Ok(Evidence {
             violations,
             first_rule,
@@ -96,12 +91,11 @@ impl Evidence {
     pub(super) fn explain(self, suspects: &[Bug]) -> (Vec<String>, Vec<Bug>) {
         let causes = self.causes(suspects);
         let mut texts = Vec::new();
-        for violation in &self.violations {
-            let mut lines: Vec<_> = violation.lines().collect();
+        for mut violation in self.violations {
             if !causes.is_empty() {
-                lines.retain(|line| !is_cause_line(line));
+                violation.usual_cause = None;
             }
-            texts.push(lines.join("\n"));
+            texts.push(violation.to_string());
         }
         (texts, causes)
     }
@@ -180,14 +174,12 @@ fn can_explain(bug: Bug, rule: BrokenRule) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use telegraft_history::USUAL_CAUSE;
-
     use super::*;
 
     /// Returns whether the history checker's usual cause stays, and the causes.
     fn explained(rule: BrokenRule, precedes_faults: bool) -> (bool, Vec<Bug>) {
         let evidence = Evidence {
-            violations: vec![format!("Something is wrong.\n  {USUAL_CAUSE} A guess.")],
+            violations: vec![Reason::new("Something is wrong.".to_owned(), "A guess.")],
             first_rule: Some(rule),
             precedes_faults,
             has_old_message_moved: false,
@@ -221,7 +213,7 @@ mod tests {
     #[test]
     fn a_message_from_before_the_faults_that_has_moved_is_not_blamed_on_an_election() {
         let evidence = Evidence {
-            violations: vec!["duplicate: A message has two seqs.".to_owned()],
+            violations: vec!["duplicate: A message has two seqs.".to_owned().into()],
             first_rule: Some(BrokenRule::History(Rule::Duplicate)),
             precedes_faults: false,
             has_old_message_moved: true,

@@ -288,8 +288,8 @@ impl Harness {
             }
             return Ok(());
         }
-        let states = stall_detector.explain(&statuses, &ids);
-        Err(ScriptError::Timeout(format!("{awaited}{states}")))
+        let reason = stall_detector.explain(awaited, &statuses, &ids);
+        Err(ScriptError::Timeout(reason.to_string()))
     }
 
     /// Gives messages time to travel, where no status shows that they have arrived.
@@ -496,7 +496,7 @@ impl Harness {
             live.add_violation_of(BrokenRule::LeaderCompleteness, || format!(
                 "outdated-leader: Replica {id} was elected with a log that ends at {last}, but entry {committed} was committed before.\n  \
                  The rule: A leader has all entries that were committed in earlier terms."
-            ));
+            ).into());
         }
     }
 

@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::{DEPOSED, Harness, ObservedStatus, POLL, ScriptError, ScriptResult, require};
-use crate::check::interface::stall::{StallDetector, WRONG_LAST_INDEX, conclusion};
+use crate::check::interface::stall::{StallDetector, WRONG_LAST_INDEX, stall_reason};
 
 /// The maximum number of sends in one burst. A small server may have a short listen backlog.
 const MAX_BURST: usize = 40;
@@ -130,9 +130,11 @@ impl Harness {
         // If last_index has included uncommitted entries before, a wrong last_index is not the
         // cause.
         let may_misreport_last_index = !self.has_shown_unapplied && self.unresponsive.is_empty();
-        let cause = conclusion(may_misreport_last_index.then_some(WRONG_LAST_INDEX));
+        let cause = may_misreport_last_index.then_some(WRONG_LAST_INDEX);
         let awaited = format!("the pending sends raise the last_index of {leader} above {end}");
-        Err(ScriptError::Timeout(awaited + &cause))
+        Err(ScriptError::Timeout(
+            stall_reason(awaited, cause).to_string(),
+        ))
     }
 
     /// Whether one of the background sends was acknowledged.
