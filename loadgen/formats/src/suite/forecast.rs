@@ -1,6 +1,6 @@
 //! Predicts a workload's arrivals, operation mix and room sizes, for `--explain`.
 
-use crate::workload::{Kind, Operations, Popularity, Population, Stage, weight_of};
+use crate::workload::{Kind, Operations, Popularity, Population, Stage};
 
 /// A part of the measured time in which the rate is constant or changes linearly.
 pub(super) struct Span {
@@ -70,11 +70,7 @@ pub(super) fn arrivals(stages: &[Stage], seconds: f64) -> f64 {
 
 /// Returns each kind of operation with its share of the arrivals.
 pub(super) fn operation_mix(operations: &Operations) -> Vec<(Kind, f64)> {
-    let weight = |kind| match operations.sequence.as_slice() {
-        [] => weight_of(operations, kind).map_or(0.0, f64::from),
-        sequence => sequence.iter().filter(|other| **other == kind).count() as f64,
-    };
-    let weights = Kind::ALL.map(|kind| (kind, weight(kind)));
+    let weights = Kind::ALL.map(|kind| (kind, operations.weight_in_mix(kind)));
     let total: f64 = weights.iter().map(|(_, weight)| weight).sum();
     let shares = weights.into_iter().filter(|(_, weight)| *weight > 0.0);
     shares

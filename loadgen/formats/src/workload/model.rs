@@ -534,6 +534,16 @@ pub struct Operations {
     pub create_room: Option<Weight>,
 }
 
+impl Operations {
+    /// Returns the weight of a kind, or its count in the sequence if there is one.
+    pub fn weight_in_mix(&self, kind: Kind) -> f64 {
+        match self.sequence.as_slice() {
+            [] => weight_of(self, kind).map_or(0.0, f64::from),
+            sequence => sequence.iter().filter(|other| **other == kind).count() as f64,
+        }
+    }
+}
+
 /// Returns the weight of a kind of operation, or `None` if `operations` lacks that kind.
 pub fn weight_of(operations: &Operations, kind: Kind) -> Option<u32> {
     match kind {

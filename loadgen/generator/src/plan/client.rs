@@ -102,7 +102,7 @@ mod tests {
         let workload = load_workload("read-heavy", &Overrides::default()).unwrap();
         let scenario = Scenario::new(workload, 1, None).unwrap();
         let shard = Share { nth: 1, of: 2 };
-        let mut unsharded = scenario.client_plan(1, 1).unwrap();
+        let mut unsharded = scenario.client_plans(1, 1..2).unwrap().remove(0);
         let mut sharded = unsharded.clone().of_machine(shard);
         let mut redrawn = 0;
         for _ in 0..500 {

@@ -2,15 +2,12 @@
 
 use std::sync::Arc;
 
-use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
 use telegraft_formats::workload::{
-    Kind, NO_ROOM, Popularity, ReadPage, Share, Sizes, Step, Workload, weight_of,
+    Kind, NO_ROOM, Popularity, ReadPage, Share, Step, Workload, weight_of,
 };
 
 use super::People;
-use crate::plan::draw::{
-    DrawError, Draws, Hot, Recency, Sizes as SizeDistribution, Weighted, Zipf,
-};
+use crate::plan::draw::{Draws, Hot, Recency, SizeDistribution, Weighted, zipf_weights};
 
 /// This number times the number of machines bounds the attempts to draw a reader from this
 /// machine's users. The chance that all attempts fail is at most about 1 in 3,000.
@@ -20,7 +17,7 @@ const REDRAWS_PER_MACHINE: u32 = 8;
 #[derive(Clone, Debug)]
 enum RoomDistribution {
     Uniform(usize),
-    Zipf(Arc<Zipf>),
+    Zipf(Arc<Weighted>),
     Hot(Hot),
     Latest(Recency),
 }
@@ -44,10 +41,7 @@ pub struct Mix {
 
 impl Mix {
     /// Returns the mix of `workload` for the population `people`.
-    ///
-    /// # Errors
-    /// A distribution of the workload has impossible parameters.
-    pub fn new(workload: &Workload, people: &Arc<People>) -> Result<Self, DrawError> {
+    pub fn new(workload: &Workload, people: &Arc<People>) -> Self {
         let operations = &workload.operations;
         let has_sequence = !operations.sequence.is_empty();
         let mut kinds = Vec::new();
@@ -59,7 +53,7 @@ impl Mix {
             }
         }
         let room_count = people.rooms();
-        Ok(Mix {
+        Mix {
             people: Arc::clone(people),
             kinds: if has_sequence {
                 operations.sequence.clone().into()
@@ -69,34 +63,28 @@ impl Mix {
             weights: if has_sequence || weights.is_empty() {
                 None
             } else {
-                Some(Arc::new(Weighted::new(&weights)?))
+                Some(Arc::new(Weighted::new(&weights)))
             },
             rooms: match workload.population.popularity {
                 Popularity::Uniform => RoomDistribution::Uniform(room_count),
                 Popularity::Zipf(exponent) => {
-                    RoomDistribution::Zipf(Arc::new(Zipf::new(room_count, exponent)?))
+                    let weights = zipf_weights(room_count, exponent);
+                    RoomDistribution::Zipf(Arc::new(Weighted::new(&weights)))
                 }
                 Popularity::Hot { rooms, share } => {
-                    RoomDistribution::Hot(Hot::new(room_count, rooms, share)?)
+                    RoomDistribution::Hot(Hot::new(room_count, rooms, share))
                 }
                 Popularity::Latest(exponent) => {
-                    RoomDistribution::Latest(Recency::new(room_count, exponent)?)
+                    RoomDistribution::Latest(Recency::new(room_count, exponent))
                 }
             },
-            sizes: Arc::new(match &workload.message_bytes {
-                Sizes::Fixed(bytes) => SizeDistribution::uniform(*bytes, *bytes)?,
-                Sizes::Uniform(min, max) => SizeDistribution::uniform(*min, *max)?,
-                Sizes::LogNormal { median, sigma, max } => {
-                    SizeDistribution::log_normal(*median as f64, *sigma, MIN_BODY_BYTES, *max)?
-                }
-                Sizes::Table(table) => SizeDistribution::table(table)?,
-            }),
+            sizes: Arc::new(SizeDistribution::new(workload.message_bytes.clone())),
             read_limit: to_u32(operations.read.map_or(0, |read| read.limit)),
             read_latest: operations
                 .read
                 .is_some_and(|read| read.page == ReadPage::Latest),
             inbox_limit: to_u32(operations.inbox.map_or(0, |inbox| inbox.limit)),
-        })
+        }
     }
 
     /// Draws an operation: its kind by weight, its room by popularity, and for sends and reads a
@@ -198,7 +186,7 @@ impl Mix {
     fn draw_room(&mut self, draws: &mut Draws) -> u32 {
         to_u32(match &mut self.rooms {
             RoomDistribution::Uniform(count) => draws.index_below(*count),
-            RoomDistribution::Zipf(zipf) => zipf.rank(draws),
+            RoomDistribution::Zipf(zipf) => zipf.pick(draws),
             RoomDistribution::Hot(hot) => hot.pick(draws),
             RoomDistribution::Latest(recency) => recency.room(draws),
         })

@@ -3,7 +3,7 @@
 use telegraft_formats::workload::{Popularity, Population};
 
 use super::stream;
-use crate::plan::draw::{DrawError, Draws, Hot, Zipf};
+use crate::plan::draw::{Draws, Hot, Weighted, zipf_weights};
 
 /// The most attempts to draw a room that the user has not joined yet. If all fail, the user joins
 /// the first such room.
@@ -55,10 +55,7 @@ pub struct People {
 
 impl People {
     /// Draws the memberships of a workload's population.
-    ///
-    /// # Errors
-    /// The distribution of room sizes has impossible parameters.
-    pub fn new(population: &Population, seed: u64) -> Result<Self, DrawError> {
+    pub fn new(population: &Population, seed: u64) -> Self {
         let users = to_u32(population.users);
         let rooms = population.rooms;
         let rooms_per_user = population.rooms_per_user;
@@ -72,23 +69,19 @@ impl People {
                 })
                 .collect(),
             Popularity::Zipf(exponent) => {
-                let zipf = Zipf::new(rooms, exponent)?;
+                let zipf = Weighted::new(&zipf_weights(rooms, exponent));
                 (0..users)
-                    .map(|user| draw_rooms(population, seed, user, |draws| zipf.rank(draws)))
+                    .map(|user| draw_rooms(population, seed, user, |draws| zipf.pick(draws)))
                     .collect()
             }
             Popularity::Hot { rooms: hot, share } => {
-                let hot = Hot::new(rooms, hot, share)?;
+                let hot = Hot::new(rooms, hot, share);
                 (0..users)
                     .map(|user| draw_rooms(population, seed, user, |draws| hot.pick(draws)))
                     .collect()
             }
         };
-        Ok(Self::from_memberships(
-            rooms_by_user,
-            rooms,
-            population.prefill,
-        ))
+        Self::from_memberships(rooms_by_user, rooms, population.prefill)
     }
 
     /// Returns a population in which the users have these rooms, of `rooms` in total. The first

@@ -11,11 +11,8 @@ use telegraft_formats::workload::spreadsheet::names_as_text;
 use telegraft_formats::workload::trace::{
     SetUp, SetUpRoom, Trace, TraceError, median_send_bytes, read_selected,
 };
-use telegraft_formats::workload::{
-    Arrival, Kind, Popularity, Spacing, Stage, Step, Targets, Think, Workload,
-};
+use telegraft_formats::workload::{Arrival, Kind, Popularity, Population, Step, Targets, Workload};
 
-use crate::plan::draw::DrawError;
 use crate::plan::timeline::scale_by_speed;
 use crate::plan::{ClientPlan, Drawn, Mix, People, Rate, StepSource, Timeline};
 
@@ -114,9 +111,14 @@ pub enum ScenarioError {
     /// The recording cannot be read.
     #[error(transparent)]
     Trace(#[from] TraceError),
-    /// A distribution cannot be drawn from.
-    #[error(transparent)]
-    Draw(#[from] DrawError),
+    /// A hot set has all rooms, but not all of the traffic or members.
+    #[error("all {rooms} items are hot, so none is left for the remaining share of {rest}")]
+    AllHot {
+        /// The number of rooms.
+        rooms: usize,
+        /// The share of the other rooms.
+        rest: f64,
+    },
     /// The clients' room lists would need too much memory.
     #[error(
         "workload {workload}: with popularity \"latest\", every client of a closed loop keeps a list of all rooms, and \
@@ -130,9 +132,19 @@ pub enum ScenarioError {
         /// The number of rooms.
         rooms: usize,
     },
-    /// A closed loop has no timeline.
-    #[error("a closed loop has no timeline, because its times depend on the responses")]
-    NoTimeline,
+}
+
+fn check_hot_sets(population: &Population) -> Result<(), ScenarioError> {
+    for popularity in [population.room_sizes, population.popularity] {
+        if let Popularity::Hot { rooms, share } = popularity
+            && rooms == population.rooms
+            && share < 1.0
+        {
+            let rest = 1.0 - share;
+            return Err(ScenarioError::AllHot { rooms, rest });
+        }
+    }
+    Ok(())
 }
 
 /// The names of users and rooms in a recording.
@@ -209,16 +221,9 @@ impl Scenario {
         self.replay.as_ref()?.length(*speed)
     }
 
-    /// Returns all operations that are due in a run of an open workload.
-    ///
-    /// # Errors
-    /// A distribution cannot be drawn from, or the workload is a closed loop.
-    pub fn timeline(
-        &self,
-        seed: u64,
-        warmup: Duration,
-        duration: Duration,
-    ) -> Result<Timeline, ScenarioError> {
+    /// Returns all operations that are due in a run of an open workload. A closed loop has none,
+    /// because its times depend on the responses.
+    pub fn timeline(&self, seed: u64, warmup: Duration, duration: Duration) -> Option<Timeline> {
         let end_ns = u64::try_from((warmup + duration).as_nanos()).expect("runs are bounded");
         let source = match (&self.workload.arrival, &self.replay) {
             (Arrival::Trace { speed, .. }, Some(replay)) => StepSource::Recorded {
@@ -230,38 +235,15 @@ impl Scenario {
                     spacing, stages, ..
                 },
                 _,
-            ) => self.drawn_source(seed, *spacing, stages, warmup)?,
-            _ => return Err(ScenarioError::NoTimeline),
+            ) => {
+                let mix = Mix::new(&self.workload, &self.people);
+                let rate = Rate::new(stages, warmup);
+                let polling = self.workload.polling.as_ref();
+                StepSource::Drawn(Box::new(Drawn::new(seed, *spacing, rate, mix, polling)))
+            }
+            _ => return None,
         };
-        Ok(Timeline::new(source, end_ns))
-    }
-
-    fn drawn_source(
-        &self,
-        seed: u64,
-        spacing: Spacing,
-        stages: &[Stage],
-        warmup: Duration,
-    ) -> Result<StepSource, DrawError> {
-        let mix = Mix::new(&self.workload, &self.people)?;
-        let rate = Rate::new(stages, warmup);
-        let polling = self.workload.polling.as_ref();
-        let drawn = Drawn::new(seed, spacing, rate, mix, polling);
-        Ok(StepSource::Drawn(Box::new(drawn)))
-    }
-
-    /// Returns the plan of one client of a closed workload.
-    ///
-    /// # Errors
-    /// A distribution cannot be drawn from.
-    pub fn client_plan(&self, seed: u64, client: usize) -> Result<ClientPlan, DrawError> {
-        let think = match self.workload.arrival {
-            Arrival::Closed { think, .. } => think,
-            _ => Think::None,
-        };
-        let mix = Mix::new(&self.workload, &self.people)?;
-        let all_clients = self.workload.connections();
-        Ok(ClientPlan::new(seed, client, all_clients, think, mix))
+        Some(Timeline::new(source, end_ns))
     }
 
     /// Returns the expected number of operations per second that are due; none in a closed loop.
@@ -325,7 +307,7 @@ impl Scenario {
     /// Draws the population of `workload` with `seed`, or takes it from the recording.
     ///
     /// # Errors
-    /// A distribution cannot be drawn from, or the clients would need too much memory.
+    /// A hot set leaves no other room, or the clients would need too much memory.
     pub fn new(
         workload: Workload,
         seed: u64,
@@ -347,8 +329,8 @@ impl Scenario {
                 (replay.people(), kinds.into_iter().collect())
             }
             None => {
-                let people = People::new(&workload.population, seed);
-                (people?, workload.kinds())
+                check_hot_sets(&workload.population)?;
+                (People::new(&workload.population, seed), workload.kinds())
             }
         };
         Ok(Scenario {
@@ -400,14 +382,14 @@ impl Scenario {
         &self,
         seed: u64,
         clients: impl Iterator<Item = usize>,
-    ) -> Result<Option<Vec<ClientPlan>>, DrawError> {
+    ) -> Option<Vec<ClientPlan>> {
         let Arrival::Closed { think, .. } = self.workload.arrival else {
-            return Ok(None);
+            return None;
         };
-        let mix = Mix::new(&self.workload, &self.people)?;
+        let mix = Mix::new(&self.workload, &self.people);
         let all_clients = self.workload.connections();
         let plan = |client| ClientPlan::new(seed, client, all_clients, think, mix.clone());
-        Ok(Some(clients.map(plan).collect()))
+        Some(clients.map(plan).collect())
     }
 
     /// Returns the most operations that are due within any interval of this length. For drawn

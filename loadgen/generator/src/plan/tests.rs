@@ -66,8 +66,8 @@ fn workload() -> Workload {
 }
 
 fn mix(workload: &Workload) -> Mix {
-    let people = People::new(&workload.population, SEED).expect("a population");
-    Mix::new(workload, &Arc::new(people)).expect("a mix")
+    let people = People::new(&workload.population, SEED);
+    Mix::new(workload, &Arc::new(people))
 }
 
 fn stage(rate: f64, to: Option<f64>, seconds: u64) -> Stage {
@@ -111,7 +111,7 @@ fn every_user_has_its_number_of_rooms_and_no_room_is_empty() {
     for (users, rooms, rooms_per_user) in [(40, 12, 3), (7, 7, 1), (5, 10, 2), (9, 4, 4)] {
         for sizes in [Popularity::Uniform, zipf, hot] {
             let population = population(users, rooms, rooms_per_user, sizes);
-            let people = People::new(&population, SEED).expect("a population");
+            let people = People::new(&population, SEED);
             assert_eq!((people.users(), people.rooms()), (users, rooms));
             assert_eq!(people.prefill(), 3);
             let mut memberships = 0;
@@ -137,7 +137,7 @@ fn every_user_has_its_number_of_rooms_and_no_room_is_empty() {
                 memberships += members.len();
             }
             assert_eq!(memberships, users * rooms_per_user, "{population:?}");
-            assert_eq!(people, People::new(&population, SEED).expect("the same"));
+            assert_eq!(people, People::new(&population, SEED));
         }
     }
 }
@@ -146,7 +146,7 @@ fn every_user_has_its_number_of_rooms_and_no_room_is_empty() {
 fn room_sizes_follow_their_distribution() {
     let sizes = |sizes| {
         let population = population(1_000, 50, 2, sizes);
-        let people = People::new(&population, SEED).expect("a population");
+        let people = People::new(&population, SEED);
         let size = |room| people.members_of(room).len();
         (0..50).map(size).collect::<Vec<usize>>()
     };
@@ -268,7 +268,7 @@ fn every_user_does_the_sequence() {
     let sequence = vec![Kind::Send, Kind::Inbox, Kind::Send, Kind::Read];
     let mut workload = workload();
     workload.operations.sequence = sequence.clone();
-    let people = People::new(&workload.population, SEED).expect("a population");
+    let people = People::new(&workload.population, SEED);
     let assert_follows_sequence = |user: u32, kinds: &[Kind]| {
         assert!(kinds.len() >= 6, "user {user}: {kinds:?}");
         let expected = sequence.iter().cycle();
@@ -460,4 +460,20 @@ fn bursts_make_the_numbers_of_arrivals_vary_more() {
     assert!((variance_to_mean(Spacing::Poisson) - 1.0).abs() < 0.15);
     let bursts = variance_to_mean(Spacing::Bursts);
     assert!((bursts / BURSTINESS - 1.0).abs() < 0.15, "{bursts}");
+}
+
+#[test]
+fn a_hot_set_of_all_rooms_needs_the_whole_share() {
+    for share in [0.5, 1.0] {
+        let hot = Popularity::Hot { rooms: 6, share };
+        let mut by_traffic = workload();
+        by_traffic.population.popularity = hot;
+        let mut by_members = workload();
+        by_members.population.room_sizes = hot;
+        for workload in [by_traffic, by_members] {
+            let scenario = Scenario::new(workload, SEED, None);
+            let is_refused = matches!(scenario, Err(ScenarioError::AllHot { rooms: 6, .. }));
+            assert_eq!(is_refused, share < 1.0, "{hot:?}");
+        }
+    }
 }

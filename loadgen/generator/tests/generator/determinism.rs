@@ -338,9 +338,11 @@ fn follows_plans(path: &Path, scenario: &Scenario, seed: u64) -> bool {
     let number = |name: &str| -> u32 { name.rsplit('-').next().unwrap().parse().unwrap() };
     let clients = scenario.workload().connections();
     let key = |step: &Step| (step.kind, step.user, step.room, step.size);
-    let plans: Vec<Vec<_>> = (0..clients)
-        .map(|client| {
-            let mut plan = scenario.client_plan(seed, client).unwrap();
+    let plans: Vec<Vec<_>> = scenario
+        .client_plans(seed, 0..clients)
+        .unwrap()
+        .into_iter()
+        .map(|mut plan| {
             let steps = trace.steps.iter().map(|_| key(&plan.next(0)));
             steps.collect()
         })

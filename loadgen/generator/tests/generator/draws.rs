@@ -1,7 +1,11 @@
 //! Tests of the random distributions: 10^6 draws with a fixed seed, at a significance level of
 //! 0.001. Each test must also reject the same draws for a slightly wrong distribution.
 
-use telegraft_generator::plan::draw::{Draws, Hot, Recency, Sizes, Weighted, Zipf};
+use telegraft_formats::workload::Sizes;
+use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
+use telegraft_generator::plan::draw::{
+    Draws, Hot, Recency, SizeDistribution, Weighted, zipf_weights,
+};
 
 use crate::fit::{ChiSquare, MIN_EXPECTED, chi_square, ks_distance, ks_p_value, normal_cdf};
 
@@ -152,13 +156,13 @@ fn zipf_ranks_follow_their_exponent() {
     let mut draws = draws(8);
     for n in [2, 10, 1_000, 100_000] {
         for exponent in [0.0, 0.5, 0.99, 1.0, 1.5] {
-            let zipf = Zipf::new(n, exponent).expect("valid parameters");
-            let counts = counts(n, || zipf.rank(&mut draws));
+            let zipf = Weighted::new(&zipf_weights(n, exponent));
+            let counts = counts(n, || zipf.pick(&mut draws));
             assert_fits(
                 &format!("Zipf {n}, {exponent}"),
                 &counts,
-                &Zipf::weights(n, exponent),
-                &Zipf::weights(n, exponent + 0.02),
+                &zipf_weights(n, exponent),
+                &zipf_weights(n, exponent + 0.02),
             );
         }
     }
@@ -168,7 +172,7 @@ fn zipf_ranks_follow_their_exponent() {
 fn items_are_picked_by_weight() {
     let mut draws = draws(9);
     let weights = [1.0, 0.0, 20.0, 6.0, 3.0, 0.001, 70.0];
-    let weighted = Weighted::new(&weights).expect("valid weights");
+    let weighted = Weighted::new(&weights);
     let counts = counts(weights.len(), || weighted.pick(&mut draws));
     let mut skewed = weights;
     skewed[2] *= 1.02;
@@ -188,7 +192,7 @@ fn hot_items_get_their_share() {
     };
     let mut draws = draws(10);
     for (n, hot_count, share) in [(100, 10, 0.9), (1_000, 1, 0.5), (5, 4, 0.2)] {
-        let hot = Hot::new(n, hot_count, share).expect("valid parameters");
+        let hot = Hot::new(n, hot_count, share);
         let counts = counts(n, || hot.pick(&mut draws));
         assert_fits(
             &format!("hot {hot_count} of {n}"),
@@ -204,7 +208,7 @@ fn recency_draws_a_zipf_rank_and_moves_the_room_to_the_front() {
     let n = 200;
     let exponent = 1.0;
     let mut draws = draws(11);
-    let mut recency = Recency::new(n, exponent).expect("valid parameters");
+    let mut recency = Recency::new(n, exponent);
     // The reference model: a plain move-to-front list.
     let mut list: Vec<usize> = (0..n).collect();
     let counts = counts(n, || {
@@ -217,8 +221,8 @@ fn recency_draws_a_zipf_rank_and_moves_the_room_to_the_front() {
     assert_fits(
         "recency",
         &counts,
-        &Zipf::weights(n, exponent),
-        &Zipf::weights(n, exponent + 0.02),
+        &zipf_weights(n, exponent),
+        &zipf_weights(n, exponent + 0.02),
     );
 }
 
@@ -226,7 +230,7 @@ fn recency_draws_a_zipf_rank_and_moves_the_room_to_the_front() {
 fn recency_prefers_recent_rooms_but_uses_all_equally_in_the_long_run() {
     let n = 50;
     let mut draws = draws(12);
-    let mut recency = Recency::new(n, 1.0).expect("valid parameters");
+    let mut recency = Recency::new(n, 1.0);
     let mut recency_copy = recency.clone();
     let mut draws_copy = draws.clone();
     let rooms: Vec<usize> = (0..DRAWS).map(|_| recency.room(&mut draws)).collect();
@@ -257,9 +261,9 @@ fn recency_prefers_recent_rooms_but_uses_all_equally_in_the_long_run() {
 #[test]
 fn sizes_follow_their_distribution() {
     let mut draws = draws(13);
-    let min = 64;
+    let min = MIN_BODY_BYTES;
     let max = 1_500;
-    let uniform = Sizes::uniform(min, max).expect("valid parameters");
+    let uniform = SizeDistribution::new(Sizes::Uniform(min, max));
     let counted = counts(max + 1, || uniform.size(&mut draws));
     let uniform_weights = |from: usize, to: usize| -> Vec<f64> {
         (0..=max)
@@ -297,7 +301,11 @@ fn sizes_follow_their_distribution() {
             })
             .collect()
     };
-    let sizes = Sizes::log_normal(300.0, 0.8, min, max).expect("valid parameters");
+    let sizes = SizeDistribution::new(Sizes::LogNormal {
+        median: 300,
+        sigma: 0.8,
+        max,
+    });
     let counted = counts(max + 1, || sizes.size(&mut draws));
     let right = log_normal_weights(300.0, 0.8);
     for wrong in [
@@ -308,7 +316,7 @@ fn sizes_follow_their_distribution() {
         assert_fits("log-normal sizes", &counted, &right, &wrong);
     }
 
-    let table = Sizes::table(&[(64, 5.0), (512, 3.0), (64_000, 2.0)]).expect("valid weights");
+    let table = SizeDistribution::new(Sizes::Table(vec![(64, 5.0), (512, 3.0), (64_000, 2.0)]));
     let counted = counts(3, || match table.size(&mut draws) {
         64 => 0,
         512 => 1,

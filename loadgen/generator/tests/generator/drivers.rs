@@ -229,7 +229,7 @@ async fn prefilled(bug: Bug, checks: Checks) -> (&'static InMemorySystem, Client
     let params = SetUpParams {
         transport: Default::default(),
         nonce: NONCE.to_owned(),
-        people: Arc::new(People::new(&workload(1).population, 1).unwrap()),
+        people: Arc::new(People::new(&workload(1).population, 1)),
         connections: 1,
         consistency: Consistency::Linearizable,
         targets: Targets::Leader,

@@ -47,7 +47,7 @@ async fn set_up_within(time: Duration, url: &str) -> Result<Vec<Client>, SetUpEr
     workload.population.prefill = 1;
     let params = SetUpParams {
         nonce: NONCE.to_owned(),
-        people: Arc::new(People::new(&workload.population, 1).unwrap()),
+        people: Arc::new(People::new(&workload.population, 1)),
         connections: 1,
         consistency: workload.consistency,
         targets: workload.targets,

@@ -5,7 +5,7 @@
 //! little to stand out from the noise of one pilot run, so the pilot times these operations instead.
 
 use telegraft_formats::suite::RunSettings;
-use telegraft_formats::workload::{Kind, Operations, ReadPage, Workload, weight_of};
+use telegraft_formats::workload::{Kind, ReadPage, Workload};
 
 /// Returns the number of operations, of all kinds, after which about 98 % of the readers have read
 /// the prefill. It is 0 without a CPU limit, and in an open loop, where the rate sets the pace.
@@ -41,7 +41,7 @@ pub(crate) fn catch_up_operations(settings: &RunSettings) -> u64 {
 /// Returns the number of operations in which the `readers` of this kind get their `pages`. It is 0
 /// if they never read, or if the prefill is no more than they find in the steady state.
 fn operations_for(workload: &Workload, kind: Kind, readers: usize, pages: usize) -> f64 {
-    let weight = |kind| weight_in_mix(&workload.operations, kind);
+    let weight = |kind| workload.operations.weight_in_mix(kind);
     if weight(kind) == 0.0 {
         return 0.0;
     }
@@ -59,15 +59,6 @@ fn operations_for(workload: &Workload, kind: Kind, readers: usize, pages: usize)
 /// Erlang-distributed, and this approximates their 98th percentile.
 fn requests_to_read(readers: usize, pages: usize) -> f64 {
     readers as f64 * ((pages as f64).sqrt() + 1.0).powi(2)
-}
-
-fn weight_in_mix(operations: &Operations, kind: Kind) -> f64 {
-    if operations.sequence.is_empty() {
-        weight_of(operations, kind).map_or(0.0, f64::from)
-    } else {
-        let steps = operations.sequence.iter();
-        steps.filter(|step| **step == kind).count() as f64
-    }
 }
 
 #[cfg(test)]
@@ -124,7 +115,7 @@ mod tests {
             settings.workload.operations.sequence = sequence;
             let scenario = Scenario::new(settings.workload.clone(), SEED, None).unwrap();
             let unread_share_after = |operations: u64| {
-                let mut plans = scenario.client_plans(SEED, 0..64).unwrap().unwrap();
+                let mut plans = scenario.client_plans(SEED, 0..64).unwrap();
                 let mut unread_by_reader = BTreeMap::new();
                 // 100 users have 3 rooms each, and read each message in its room and in the inbox.
                 let total = 2 * 100 * 3 * prefill;

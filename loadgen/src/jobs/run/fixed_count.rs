@@ -55,8 +55,9 @@ impl Run {
         } else if let Some(count) = self.count() {
             let warmup = lengths.warmup;
             let limit = lengths.duration;
-            let timeline = self.scenario.timeline(self.planned.seed, warmup, limit)?;
+            let timeline = self.scenario.timeline(self.planned.seed, warmup, limit);
             let schedule = timeline
+                .expect("a closed loop with a count has a quota")
                 .filter_map(move |step| Duration::from_nanos(step.due_ns).checked_sub(warmup));
             lengths.duration = blocking(move || length_for(count, schedule, limit)).await;
             if let Some(why) = self.workload().why_too_short_for_delivery(lengths.duration) {

@@ -8,7 +8,6 @@ use telegraft_generator::engine::collect::merge_threads;
 use telegraft_generator::engine::message_sizes::MessageSizes;
 use telegraft_generator::engine::recorder::{Second, Window};
 use telegraft_generator::engine::{Load, LoadPlan, SECONDS_CAPACITY, Stop};
-use telegraft_generator::plan::ScenarioError;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
@@ -42,7 +41,7 @@ impl Run {
         let (thread_seconds, to_merge) = mpsc::channel(SECONDS_CAPACITY);
         let sending = async {
             let load = Load {
-                work: self.load_plan(&clients)?,
+                work: self.load_plan(&clients),
                 threads: clients.threads,
                 start,
                 window,
@@ -91,27 +90,28 @@ impl Run {
     }
 
     /// Returns the operations of this machine's clients.
-    fn load_plan(&self, clients: &Connected) -> Result<LoadPlan, ScenarioError> {
+    fn load_plan(&self, clients: &Connected) -> LoadPlan {
         let seed = self.planned.seed;
         let settings = self.settings();
         let numbers = clients.threads.clients().iter().copied();
-        if let Some(plans) = self.scenario.client_plans(seed, numbers)? {
+        if let Some(plans) = self.scenario.client_plans(seed, numbers) {
             let local_plans = plans
                 .into_iter()
                 .map(|plan| plan.of_machine(self.local_share()));
-            return Ok(LoadPlan::Closed(local_plans.collect()));
+            return LoadPlan::Closed(local_plans.collect());
         }
         let mut timeline = self
             .scenario
-            .timeline(seed, settings.warmup, settings.duration)?;
+            .timeline(seed, settings.warmup, settings.duration)
+            .expect("the loop is not closed");
         if let Some(count) = clients.operation_limit {
             timeline = timeline.at_most(count, settings.warmup.as_nanos() as u64);
         }
-        Ok(LoadPlan::Open {
+        LoadPlan::Open {
             timeline: timeline.of_machine(self.local_share()),
             targets: self.target_count(),
             growth: clients.growth.clone(),
-        })
+        }
     }
 }
 

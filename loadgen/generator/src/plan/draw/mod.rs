@@ -9,15 +9,15 @@
 //! library that changed its algorithm would change the plan of a seed.
 //! `loadgen/generator/tests/generator/draws.rs` tests each distribution, and shows that the same
 //! test rejects a slightly wrong one.
+//!
+//! The reader of workload files bounds the parameters, so an impossible one panics here.
 
 mod draws;
-mod error;
 mod pick;
 mod recency;
 mod sizes;
 
 pub use draws::{BURSTINESS, Draws};
-pub use error::DrawError;
-pub use pick::{Hot, Weighted, Zipf};
+pub use pick::{Hot, Weighted, zipf_weights};
 pub use recency::Recency;
-pub use sizes::Sizes;
+pub use sizes::SizeDistribution;

@@ -2,9 +2,6 @@
 
 use super::Draws;
 
-/// The most items of one distribution. An item's index must fit into a `u32`.
-const MAX_ITEMS: usize = u32::MAX as usize;
-
 /// Picks an index of a list, with a probability in proportion to its weight. A pick takes constant
 /// time, and is exact except for the rounding of `f64`.
 ///
@@ -27,29 +24,21 @@ struct Column {
 impl Weighted {
     /// Builds the table for `weights`. An item of weight 0 is never picked.
     ///
-    /// # Errors
-    /// Says what is wrong: no weights, one that is negative or not finite, or nothing above 0.
-    pub fn new(weights: &[f64]) -> Result<Self, String> {
-        let n = weights.len();
-        if n == 0 || n > MAX_ITEMS {
-            return Err(format!("{n} weights: there must be 1 to {MAX_ITEMS}"));
-        }
-        for (number, weight) in (1_u64..).zip(weights) {
-            if !weight.is_finite() || *weight < 0.0 {
-                return Err(format!(
-                    "weight {number} is {weight}: weights must be finite and not negative"
-                ));
-            }
-        }
+    /// # Panics
+    /// When a weight is negative, or their sum is not finite and above 0.
+    pub fn new(weights: &[f64]) -> Self {
+        assert!(
+            weights.iter().all(|weight| *weight >= 0.0),
+            "a weight is negative"
+        );
         let total: f64 = weights.iter().sum();
-        if total <= 0.0 || !total.is_finite() {
-            return Err(format!(
-                "the weights sum to {total}: the sum must be finite and above 0"
-            ));
-        }
-        Ok(Weighted {
+        assert!(
+            total > 0.0 && total.is_finite(),
+            "the weights sum to {total}"
+        );
+        Weighted {
             columns: columns(weights, total),
-        })
+        }
     }
 
     /// Draws the index of one item.
@@ -75,7 +64,7 @@ fn columns(weights: &[f64], total: f64) -> Vec<Column> {
         .collect();
     let full_column = |item: usize| Column {
         own_probability: 1.0,
-        alias: u32::try_from(item).expect("new() has checked the number of items"),
+        alias: u32::try_from(item).expect("populations are bounded"),
     };
     let mut columns: Vec<Column> = (0..n).map(full_column).collect();
     let (mut small, mut large): (Vec<usize>, Vec<usize>) =
@@ -96,44 +85,13 @@ fn columns(weights: &[f64], total: f64) -> Vec<Column> {
     columns
 }
 
-/// Draws ranks 0, 1, … n − 1 with probabilities in proportion to 1 / (rank + 1)^exponent. The
-/// exponent 0 is uniform, and 1 is Zipf's original law. The table takes 16 bytes per rank. It is
-/// exact for every exponent, and a draw costs one look-up.
-#[derive(Clone, Debug)]
-pub struct Zipf {
-    ranks: Weighted,
-}
-
-impl Zipf {
-    /// Creates the distribution over `n` ranks.
-    ///
-    /// # Errors
-    /// Says what is wrong: no ranks, or an exponent that is negative or not finite.
-    pub fn new(n: usize, exponent: f64) -> Result<Self, String> {
-        if !(exponent.is_finite() && exponent >= 0.0) {
-            return Err(format!(
-                "the exponent {exponent} must be finite and not negative"
-            ));
-        }
-        if n == 0 || n > MAX_ITEMS {
-            return Err(format!("{n} ranks: there must be 1 to {MAX_ITEMS}"));
-        }
-        Ok(Zipf {
-            ranks: Weighted::new(&Self::weights(n, exponent))?,
-        })
-    }
-
-    /// Returns the weight of each rank. The first rank has the weight 1.
-    pub fn weights(n: usize, exponent: f64) -> Vec<f64> {
-        (0..n)
-            .map(|rank| ((rank + 1) as f64).powf(-exponent))
-            .collect()
-    }
-
-    /// Draws one rank.
-    pub fn rank(&self, draws: &mut Draws) -> usize {
-        self.ranks.pick(draws)
-    }
+/// Returns the weights 1 / (rank + 1)^exponent of the ranks 0, 1, … n − 1. The exponent 0 is
+/// uniform, and 1 is Zipf's original law. Their [`Weighted`] takes 16 bytes per rank. It is exact
+/// for every exponent, and a draw costs one look-up.
+pub fn zipf_weights(n: usize, exponent: f64) -> Vec<f64> {
+    (0..n)
+        .map(|rank| ((rank + 1) as f64).powf(-exponent))
+        .collect()
 }
 
 /// A hot-set distribution: a share of the draws is spread evenly over the first items, and the rest
@@ -149,30 +107,13 @@ impl Hot {
     /// Creates a distribution in which `share` (0 to 1) of the draws goes to the first `hot` of `n`
     /// items.
     ///
-    /// # Errors
-    /// Says what is wrong: a share outside of 0 to 1, or a part of the draws that has no items to
-    /// fall on.
-    pub fn new(n: usize, hot: usize, share: f64) -> Result<Self, String> {
-        if !(0.0..=1.0).contains(&share) {
-            return Err(format!("the hot share {share} must be between 0 and 1"));
-        }
-        if hot > n {
-            return Err(format!(
-                "{hot} hot items were requested, but only {n} exist"
-            ));
-        }
-        if hot == 0 && share > 0.0 {
-            return Err(format!(
-                "a hot share of {share} needs at least one hot item"
-            ));
-        }
-        if hot == n && share < 1.0 {
-            let rest = 1.0 - share;
-            return Err(format!(
-                "all {n} items are hot, so none is left for the remaining share of {rest}"
-            ));
-        }
-        Ok(Hot { n, hot, share })
+    /// # Panics
+    /// When the share is outside of 0 to 1, or a part of the draws has no items to fall on.
+    pub fn new(n: usize, hot: usize, share: f64) -> Self {
+        assert!((0.0..=1.0).contains(&share), "the hot share is {share}");
+        assert!(hot > 0 || share == 0.0, "no item is hot");
+        assert!(hot < n || (hot == n && share == 1.0), "no item is cold");
+        Hot { n, hot, share }
     }
 
     /// Draws the index of one item.
@@ -189,6 +130,8 @@ impl Hot {
 
 #[cfg(test)]
 mod tests {
+    use std::panic::catch_unwind;
+
     use super::*;
 
     /// The probability of each item that the table gives, added up over the columns.
@@ -213,11 +156,11 @@ mod tests {
             (0..1_000).map(|_| draws.exponential().powi(6)).collect(),
         ];
         for exponent in [0.0, 0.5, 0.99, 1.0, 2.0, 1_000.0] {
-            cases.push(Zipf::weights(100_000, exponent));
+            cases.push(zipf_weights(100_000, exponent));
         }
         for weights in cases {
             let total: f64 = weights.iter().sum();
-            let table = probabilities(&Weighted::new(&weights).expect("fine weights"));
+            let table = probabilities(&Weighted::new(&weights));
             for (item, (weight, actual)) in weights.iter().zip(table).enumerate() {
                 let expected = weight / total;
                 // One item may donate to all other columns, with a rounding error each time.
@@ -234,39 +177,39 @@ mod tests {
     }
 
     #[test]
-    fn errors_name_the_parameter() {
-        let assert_error = |error: Result<(), String>, expected_text: &str| {
-            let error = error.expect_err(expected_text);
-            assert!(error.contains(expected_text), "{error}");
-        };
-        let weighted = |weights: &[f64]| Weighted::new(weights).map(drop);
-        assert_error(weighted(&[]), "0 weights");
-        assert_error(weighted(&[1.0, -2.0]), "weight 2 is -2");
-        assert_error(weighted(&[f64::NAN]), "weight 1 is NaN");
-        assert_error(weighted(&[0.0, 0.0]), "sum to 0");
-        assert_error(weighted(&[f64::MAX, f64::MAX]), "sum to inf");
-        assert_error(Zipf::new(0, 1.0).map(drop), "0 ranks");
-        assert_error(Zipf::new(9, -0.1).map(drop), "exponent -0.1");
-        assert_error(Zipf::new(9, f64::INFINITY).map(drop), "exponent inf");
-        assert_error(Hot::new(10, 2, 1.1).map(drop), "share 1.1");
-        assert_error(
-            Hot::new(10, 11, 0.5).map(drop),
-            "11 hot items were requested, but only 10 exist",
-        );
-        assert_error(
-            Hot::new(10, 0, 0.5).map(drop),
-            "needs at least one hot item",
-        );
-        assert_error(Hot::new(10, 10, 0.5).map(drop), "all 10 items are hot");
-        assert_error(Hot::new(0, 0, 0.0).map(drop), "all 0 items are hot");
+    fn impossible_parameters_are_refused() {
+        for weights in [
+            &[][..],
+            &[1.0, -2.0],
+            &[f64::NAN],
+            &[0.0, 0.0],
+            &[f64::MAX, f64::MAX],
+        ] {
+            assert!(
+                catch_unwind(|| Weighted::new(weights)).is_err(),
+                "{weights:?}"
+            );
+        }
+        for (n, hot, share) in [
+            (10, 2, 1.1),
+            (10, 11, 0.5),
+            (10, 0, 0.5),
+            (10, 10, 0.5),
+            (0, 0, 0.0),
+        ] {
+            assert!(
+                catch_unwind(|| Hot::new(n, hot, share)).is_err(),
+                "{hot} of {n}"
+            );
+        }
     }
 
     #[test]
     fn hot_shares_of_zero_and_one_are_exact() {
-        let no_hot_items = Hot::new(4, 0, 0.0).expect("no hot items");
-        let all_hot = Hot::new(4, 4, 1.0).expect("all hot");
-        let never_hot = Hot::new(4, 1, 0.0).expect("all cold");
-        let always_hot = Hot::new(4, 1, 1.0).expect("one hot");
+        let no_hot_items = Hot::new(4, 0, 0.0);
+        let all_hot = Hot::new(4, 4, 1.0);
+        let never_hot = Hot::new(4, 1, 0.0);
+        let always_hot = Hot::new(4, 1, 1.0);
         let mut draws = Draws::new(5, 0, 0);
         for _ in 0..10_000 {
             assert!(no_hot_items.pick(&mut draws) < 4);

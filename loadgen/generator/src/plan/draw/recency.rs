@@ -1,6 +1,6 @@
 //! Draws rooms with temporal locality: a recently used room is likely to be used again.
 
-use super::{DrawError, Draws, Zipf};
+use super::{Draws, Weighted, zipf_weights};
 
 /// Rooms in the order of their last use. Each draw takes the room at a Zipf-distributed rank and
 /// moves it to the front.
@@ -19,26 +19,21 @@ use super::{DrawError, Draws, Zipf};
 pub struct Recency {
     /// The room that was used last comes first.
     rooms: Vec<u32>,
-    ranks: Zipf,
+    ranks: Weighted,
 }
 
 impl Recency {
     /// Returns `n` rooms in the order of their numbers.
-    ///
-    /// # Errors
-    /// As for [`Zipf::new`].
-    pub fn new(n: usize, exponent: f64) -> Result<Self, DrawError> {
-        let ranks = Zipf::new(n, exponent)?;
-        let number = |room| u32::try_from(room).expect("`Zipf` has at most u32::MAX ranks");
-        Ok(Recency {
-            rooms: (0..n).map(number).collect(),
-            ranks,
-        })
+    pub fn new(n: usize, exponent: f64) -> Self {
+        Recency {
+            rooms: (0..).take(n).collect(),
+            ranks: Weighted::new(&zipf_weights(n, exponent)),
+        }
     }
 
     /// Draws a room and moves it to the front.
     pub fn room(&mut self, draws: &mut Draws) -> usize {
-        let rank = self.ranks.rank(draws);
+        let rank = self.ranks.pick(draws);
         self.rooms[..=rank].rotate_right(1);
         self.rooms[0] as usize
     }

@@ -242,7 +242,7 @@ pub fn workload(clients: usize) -> Workload {
 /// Returns the shared state for clients of `workload`. The users have the ids 101, 102…, and the
 /// rooms 11, 12…
 pub fn world(workload: &Workload) -> Arc<World> {
-    let people = Arc::new(People::new(&workload.population, 1).unwrap());
+    let people = Arc::new(People::new(&workload.population, 1));
     let ids = |first: u64, count: usize| (first..).take(count).collect::<Vec<u64>>();
     Arc::new(World::new(
         NONCE.to_owned(),
@@ -340,12 +340,9 @@ impl<'a> TestLoad<'a> {
     }
 
     fn plan(&self, clients: &[Client]) -> LoadPlan {
-        if self.scenario.workload().is_closed() {
-            let plan = |client: &Client| {
-                let number = client.number() as usize;
-                self.scenario.client_plan(self.seed, number).unwrap()
-            };
-            return LoadPlan::Closed(clients.iter().map(plan).collect());
+        let numbers = clients.iter().map(|client| client.number() as usize);
+        if let Some(plans) = self.scenario.client_plans(self.seed, numbers) {
+            return LoadPlan::Closed(plans);
         }
         let timeline = self
             .scenario
