@@ -480,6 +480,10 @@ fn forget_spreading(out: &str) {
     let list = format!("{out}/recordings.json");
     let stored = fs::read_to_string(&list).expect("it exists");
     fs::write(&list, stored.replace("spread_in", "unknown")).expect("it is written");
+    let environment = format!("{out}/environment.json");
+    let stored = fs::read_to_string(&environment).expect("it exists");
+    let earlier = stored.replace("\"version\": \"", "\"version\": \"earlier-");
+    fs::write(&environment, earlier).expect("it is written");
 }
 
 #[tokio::test]
@@ -548,5 +552,5 @@ async fn spread_times_are_reported_and_never_resume_bursts() {
     run(&["bench", "--resume", &out]).await.exits_by_schedule();
     add_trial(&out);
     let refused = run(&["bench", "--resume", &out]).await;
-    refused.exits_with(2).says(&["this version spreads them"]);
+    refused.exits_with(1).says(&["telegraft: earlier-"]);
 }

@@ -15,7 +15,7 @@ use telegraft_formats::workload::trace::SetUp;
 use telegraft_formats::workload::{Arrival, Workload};
 use telegraft_generator::plan::Replay;
 
-use super::{JobError, ResumeError};
+use super::ResumeError;
 
 /// The file in a result directory that has the hashes of the replayed files.
 const FILE: &str = "recordings.json";
@@ -134,12 +134,8 @@ impl Replayed {
 
     /// Checks that the suite in `directory` was begun with the same contents and set-ups. The files
     /// may have moved.
-    pub(super) fn check(&self, directory: &Path) -> Result<(), JobError> {
-        let resume_error = |reason| JobError::Resume {
-            directory: directory.to_owned(),
-            reason,
-        };
-        let before = Replayed::read(directory).map_err(|error| resume_error(error.into()))?;
+    pub(super) fn check(&self, directory: &Path) -> Result<(), ResumeError> {
+        let before = Replayed::read(directory)?;
         for current in &self.0 {
             let file = &current.file;
             if before.is_empty() {
@@ -148,32 +144,10 @@ impl Replayed {
                 );
             }
             if let Some(changed) = current.changed_path(&before) {
-                return Err(resume_error(ResumeError::RecordingChanged(changed)));
+                return Err(ResumeError::RecordingChanged(changed));
             }
         }
         Ok(())
-    }
-
-    /// Checks that the suite in `directory` spread the times that these files' replays spread.
-    pub(super) fn check_spreading(&self, directory: &Path) -> Result<(), JobError> {
-        let before = Replayed::read(directory).map_err(|error| JobError::Resume {
-            directory: directory.to_owned(),
-            reason: error.into(),
-        })?;
-        let was_spread = |name: &String| {
-            before
-                .iter()
-                .any(|earlier| earlier.spread_in.contains(name))
-        };
-        let differs = |current: &&HashedFile| !current.spread_in.iter().all(was_spread);
-        match self.0.iter().find(differs) {
-            None => Ok(()),
-            Some(HashedFile { file, .. }) => Err(JobError::Suite(SuiteError::Override(format!(
-                "cannot resume {}: it replayed the equal times of {file} as bursts, and this version spreads them, \
-                 so the runs would not be comparable. Start a new suite",
-                directory.display()
-            )))),
-        }
     }
 
     /// Returns no files if the results are older than their list.

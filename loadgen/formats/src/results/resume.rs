@@ -53,19 +53,12 @@ struct ChangedFile {
 }
 
 impl Recorded {
-    /// Reads the CSV files. `planned` has the names of all runs of the suite.
+    /// Reads the CSV files. `planned` has the names of all runs of the suite. The `repeated` runs count
+    /// as unfinished.
     ///
     /// # Errors
     /// One problem for each row that a resume would lose.
     pub fn read(
-        directory: &ResultDir,
-        planned: &BTreeSet<String>,
-    ) -> Result<Recorded, Vec<Problem>> {
-        Self::read_without(directory, planned, &BTreeSet::new())
-    }
-
-    /// Like [`read`](Self::read), but treats the `repeated` runs as unfinished.
-    pub fn read_without(
         directory: &ResultDir,
         planned: &BTreeSet<String>,
         repeated: &BTreeSet<String>,

@@ -1,17 +1,17 @@
 //! Resumes an interrupted suite in its result directory.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
 use telegraft_cluster::say;
 use telegraft_formats::results::{
     AuditResult, Environment, FailureKind, FailureRow, LaterEnvironment, Recorded, ResultDir,
-    ResultsError, RunLine, RunRow, RunVerdict,
+    ResultsError, RunRow, RunVerdict,
 };
 use telegraft_formats::suite::{self, HostList, Overrides};
 use telegraft_formats::systems::System;
-use telegraft_formats::workload::{AS_NEEDED, Arrival, printable};
+use telegraft_formats::workload::printable;
 use telegraft_generator::driver::Installed;
 use telegraft_generator::engine::Stop;
 
@@ -19,8 +19,6 @@ use super::leftovers::Leftovers;
 use super::plan::Plan;
 use super::prepared::PreparedSuite;
 use super::{Job, SUITE_FILE, baseline, checks, failures, lengths, programs, reuse};
-use crate::jobs::recordings::Replayed;
-use crate::jobs::run::PlannedRun;
 use crate::jobs::{JobContext, JobError, Machines, ResumeError, system_files};
 
 /// Plans the suite that `directory` has stored, and clears the leftovers of its missing runs. The
@@ -42,14 +40,16 @@ pub(super) async fn interrupted_suite(
     let is_built_in = false;
     opened.suite.fit_cpus(job.hosts.is_some(), is_built_in)?;
     let mut plan = Plan::new(job, opened)?;
-    plan.replayed().check(directory)?;
+    plan.replayed().check(directory).map_err(resume_error)?;
     let baseline = baseline::find(job, &plan.runs).await?;
     checks::validate_runs(job, &plan.runs)?;
     lengths::fit_to_recordings(&mut plan, &job.overrides)?;
 
     let stored = StoredRuns::read(directory, &plan, job).map_err(resume_error)?;
     plan.finished.clone_from(&stored.finished);
-    check_comparability(&plan, job, &stored.results).await?;
+    check_comparability(&plan, job, &stored.results)
+        .await
+        .map_err(resume_error)?;
     // This includes the runs that `programs::prepare` skips.
     let missing = plan.ids_left();
     let mut machines = Arc::new(Machines::new(None));
@@ -66,7 +66,6 @@ pub(super) async fn interrupted_suite(
     if !missing.is_empty() {
         if !plan.finished.is_empty() {
             system_files::expect_recorded_builds(&context, &user_systems, &plan.finished)?;
-            restore_connection_counts(&context.results, &mut plan.runs)?;
         }
         if let Some(baseline) = baseline {
             installed.push(baseline);
@@ -139,29 +138,24 @@ fn read_stored_suite(
     Ok((nonce, overrides))
 }
 
-/// Refuses to add runs that would not be trials of the finished ones: runs with spread times after
-/// runs with bursts, and runs on another machine or build.
-async fn check_comparability(plan: &Plan, job: &Job, results: &ResultDir) -> Result<(), JobError> {
-    let directory = results.path();
-    let left = plan
-        .runs_left()
-        .map(|run| (&run.settings.workload, run.replay.as_ref()));
-    let mut checked = Replayed::from_runs(left).check_spreading(directory);
-    if checked.is_ok() && !plan.finished.is_empty() && !plan.ids_left().is_empty() {
-        let comparable = match check_environment(job, results) {
-            Ok(()) => check_user_builds(plan, results).await,
-            refused => refused,
-        };
-        checked = comparable.map_err(|reason| JobError::Resume {
-            directory: directory.to_owned(),
-            reason,
-        });
+/// Refuses to add runs on another machine or build, which would not be trials of the finished ones.
+async fn check_comparability(
+    plan: &Plan,
+    job: &Job,
+    results: &ResultDir,
+) -> Result<(), ResumeError> {
+    if plan.finished.is_empty() || plan.ids_left().is_empty() {
+        return Ok(());
     }
+    let checked = match check_environment(job, results) {
+        Ok(()) => check_user_builds(plan, results).await,
+        refused => refused,
+    };
     // With a precision, the plan also has runs that may never be needed.
     if checked.is_err()
         && let Some(rounds) = plan.rounds
         && rounds
-            .are_finished(plan, directory, job.measure_width)
+            .are_finished(plan, results.path(), job.measure_width)
             .await
     {
         return Ok(());
@@ -253,7 +247,7 @@ impl StoredRuns {
             Vec::new()
         };
         let repeated = unaudited.iter().map(|row| row.run_id.clone()).collect();
-        let recorded = Recorded::read_without(&results, planned, &repeated);
+        let recorded = Recorded::read(&results, planned, &repeated);
         let recorded = recorded.map_err(|problems| ResumeError::Rows {
             problems,
             suite: directory.join(SUITE_FILE),
@@ -327,30 +321,6 @@ fn failed_audits(results: &ResultDir) -> Result<BTreeSet<String>, ResultsError> 
         }
     })?;
     Ok(failed)
-}
-
-/// Gives each missing run the number of connections that its finished trials had. When a suite
-/// set a rate for a closed workload, earlier versions used its client count as a fixed number of
-/// connections, and did not store that number in the suite's file.
-fn restore_connection_counts(
-    results: &ResultDir,
-    runs: &mut [PlannedRun],
-) -> Result<(), ResultsError> {
-    let mut connections_by_name = BTreeMap::new();
-    results.for_each(|_, line: RunLine| {
-        connections_by_name.insert(line.configuration_name().to_owned(), line.connections);
-    })?;
-    for run in runs {
-        if let Arrival::Open { connections, .. } = &mut run.settings.workload.arrival
-            && *connections == AS_NEEDED
-        {
-            *connections = connections_by_name
-                .get(&run.settings.name)
-                .copied()
-                .unwrap_or(AS_NEEDED);
-        }
-    }
-    Ok(())
 }
 
 /// Records the machine and the build that measure the missing runs. After [`check_environment`],

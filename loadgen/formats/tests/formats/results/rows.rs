@@ -159,7 +159,7 @@ fn a_resume_adds_the_raft_messages_per_s_column_and_keeps_its_values() {
     dir.append_run(&[run_row(&row.run_id, "all")]).unwrap();
     let planned = [row.run_id.clone()].into();
     let resume = || {
-        Recorded::read(&dir, &planned)
+        Recorded::read(&dir, &planned, &[].into())
             .unwrap()
             .make_room(&[].into())
             .unwrap()
