@@ -5,11 +5,12 @@ use telegraft_cluster::http::Consistency;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 
-use super::fields::Assignment;
+use super::fields::word_value;
 use super::sweep::Combination;
 use super::{
     Conditions, Overrides, RunSettings, Suite, SuiteError, Sweep, conditions, overrides, places,
 };
+use crate::settings::Setting;
 use crate::systems::{Promise, System};
 use crate::workload::bounds::MAX_RUNS;
 use crate::workload::{ListenOn, Targets, Tls, Transport, Workload};
@@ -149,7 +150,7 @@ impl Suite {
             .chain([&mut self.sweep])
             .filter(|sweep| sweep.tls().is_none())
         {
-            sweep.add([Assignment::Tls(Tls::On)]);
+            sweep.extend(Setting::Tls, &[word_value(Setting::Tls, Tls::On)]);
         }
     }
 

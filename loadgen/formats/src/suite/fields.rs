@@ -1,72 +1,15 @@
-//! Maps settings to the fields of [`Overrides`] and the variants of [`Assignment`]. A setting without
-//! a field is stored in the [`Sweep`](super::Sweep), where a single value is a list of one.
+//! Maps settings to the fields of [`Overrides`]. A setting without a field is stored in the
+//! [`Sweep`](super::Sweep), where a single value is a list of one.
 
 use std::num::NonZeroU64;
-use std::time::Duration;
-
-use telegraft_cluster::http::Consistency;
-use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::Mailbox;
 
 use super::Overrides;
 use crate::settings::{Setting, Value};
-use crate::workload::{Tls, Transport};
-
-/// A setting with one value.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Assignment {
-    /// As [`Overrides::clients`].
-    Clients(usize),
-    /// As [`Overrides::rate`].
-    Rate(f64),
-    /// As [`Overrides::message_bytes`].
-    MessageBytes(usize),
-    /// The added round trip between replicas.
-    Rtt(Duration),
-    /// The shortest time of an fsync.
-    SyncTime(Duration),
-    /// As [`Overrides::consistency`].
-    Consistency(Consistency),
-    /// As [`Overrides::durability`].
-    Durability(Durability),
-    /// As [`Overrides::mailbox`].
-    Mailbox(Mailbox),
-    /// As [`Overrides::transport`].
-    Transport(Transport),
-    /// Whether the cluster uses TLS. Only a sweep has this setting, so a single value is a list of
-    /// one.
-    Tls(Tls),
-}
 
 /// Converts a value of the setting's own enum, such as a `Consistency`, to a [`Value`].
-fn word_value(setting: Setting, word: impl ToString) -> Value {
+pub(super) fn word_value(setting: Setting, word: impl ToString) -> Value {
     let value = setting.definition().kind.parse(&word.to_string());
     value.expect("the table has every word of the type")
-}
-
-impl Assignment {
-    /// Puts the value into the overrides.
-    pub fn set_in(self, overrides: &mut Overrides) {
-        let (setting, value) = self.split();
-        overrides.set(setting, &[value]);
-    }
-
-    pub(super) fn split(self) -> (Setting, Value) {
-        let with_word =
-            |setting, name: &dyn ToString| (setting, word_value(setting, name.to_string()));
-        match self {
-            Assignment::Clients(clients) => (Setting::Clients, Value::Count(clients)),
-            Assignment::Rate(rate) => (Setting::Rate, Value::Rate(rate)),
-            Assignment::MessageBytes(bytes) => (Setting::MessageBytes, Value::Bytes(bytes)),
-            Assignment::Rtt(time) => (Setting::Rtt, Value::Time(time)),
-            Assignment::SyncTime(time) => (Setting::SyncTime, Value::Time(time)),
-            Assignment::Consistency(level) => with_word(Setting::Consistency, &level),
-            Assignment::Durability(mode) => with_word(Setting::Durability, &mode),
-            Assignment::Mailbox(order) => with_word(Setting::Mailbox, &order),
-            Assignment::Transport(transport) => with_word(Setting::Transport, &transport),
-            Assignment::Tls(tls) => with_word(Setting::Tls, &tls),
-        }
-    }
 }
 
 impl Overrides {

@@ -46,7 +46,6 @@ pub use built_in::{BuiltIn, built_in_suites, built_in_workloads};
 pub use conditions::{ConditionOverrides, Conditions, Distance};
 pub use design::{Part, configuration_name};
 pub use explain::{explain, goals};
-pub use fields::Assignment;
 pub use hosts_file::{Host, HostList};
 pub use job_options::{JobOptions, percentiles_of};
 pub use load::{OpenedSuite, inline_workloads, load_alone, load_workload, open};

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::document::{Invalid, Item, Table};
-use super::fields::Assignment;
 use super::listed::read_distinct;
 use super::{Overrides, places};
 use crate::settings::sites::WORLD;
@@ -30,13 +29,7 @@ pub(super) struct Combination {
 }
 
 impl Sweep {
-    /// Adds values to their lists.
-    pub fn add(&mut self, values: impl IntoIterator<Item = Assignment>) {
-        for (setting, value) in values.into_iter().map(Assignment::split) {
-            self.extend(setting, &[value]);
-        }
-    }
-
+    /// Adds values to the list of a setting.
     pub(super) fn extend(&mut self, setting: Setting, values: &[Value]) {
         assert!(!values.is_empty(), "a list needs at least one value");
         self.lists.entry(setting).or_default().extend(values);
@@ -117,7 +110,7 @@ impl Sweep {
             && !self.has(Setting::Clients)
             && let Some(clients) = clients
         {
-            self.add([Assignment::Clients(clients)]);
+            self.extend(Setting::Clients, &[Value::Count(clients)]);
         }
     }
 

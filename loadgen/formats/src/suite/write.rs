@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::{Display, Write as _};
 use std::time::Duration;
 
-use super::fields::Assignment;
+use super::fields::word_value;
 use super::{Conditions, JobOptions, Part, Suite, Sweep};
 use crate::settings::{Setting, Value};
 use crate::systems::System;
@@ -50,8 +50,8 @@ pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
         Err(_) => out.key("seed", quoted(suite.seed)),
     }
     let unswept = [
-        Assignment::Durability(suite.durability),
-        Assignment::Mailbox(suite.mailbox),
+        with_word(Setting::Durability, suite.durability),
+        with_word(Setting::Mailbox, suite.mailbox),
     ];
     out.settings(&suite.sweep, unswept);
     out.conditions(
@@ -171,14 +171,14 @@ impl TomlText {
     }
 
     /// Writes the lists of a sweep, and the single values of the settings that have no list.
-    fn settings(&mut self, sweep: &Sweep, unswept: impl IntoIterator<Item = Assignment>) {
+    fn settings(&mut self, sweep: &Sweep, unswept: impl IntoIterator<Item = (Setting, Value)>) {
         let text = |value: &Value| match value {
             Value::Count(_) | Value::Rate(_) | Value::Share(_) | Value::Cpus(_) => {
                 value.to_string()
             }
             _ => quoted(value),
         };
-        for (setting, value) in unswept.into_iter().map(Assignment::split) {
+        for (setting, value) in unswept {
             if !sweep.has(setting) {
                 self.key(setting.key(), text(&value));
             }
@@ -224,11 +224,13 @@ impl TomlText {
         self.systems_replicas_and_workloads(&part.systems, &part.replicas, &part.workloads);
         self.key("trials", part.trials);
         let unswept = [
-            Some(Assignment::Durability(part.durability)),
-            Some(Assignment::Mailbox(part.mailbox)),
-            part.consistency.map(Assignment::Consistency),
-            part.clients.map(Assignment::Clients),
-            part.rate.map(Assignment::Rate),
+            Some(with_word(Setting::Durability, part.durability)),
+            Some(with_word(Setting::Mailbox, part.mailbox)),
+            part.consistency
+                .map(|level| with_word(Setting::Consistency, level)),
+            part.clients
+                .map(|count| (Setting::Clients, Value::Count(count))),
+            part.rate.map(|rate| (Setting::Rate, Value::Rate(rate))),
         ];
         self.settings(&part.sweep, unswept.into_iter().flatten());
         self.conditions(part.conditions, &part.sweep, suite.conditions, &suite.sweep);
@@ -419,6 +421,10 @@ impl TomlText {
         }
         self.optional("for", fault.lasts.map(quoted_duration));
     }
+}
+
+fn with_word(setting: Setting, word: impl ToString) -> (Setting, Value) {
+    (setting, word_value(setting, word))
 }
 
 fn message_sizes(sizes: &Sizes) -> String {

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use telegraft_formats::suite::{Assignment, Overrides};
+use telegraft_formats::settings::{Setting, Value};
+use telegraft_formats::suite::Overrides;
 
 use super::{SUITE, WORKLOAD, directory, load_in, load_suite, replaced, stored_text};
 
@@ -18,9 +19,9 @@ fn trials_and_millis(workload: &str, overrides: &Overrides) -> Vec<(u32, u128)> 
     trials_and_millis.collect()
 }
 
-fn sweeping(settings: &[Assignment]) -> Overrides {
+fn sweeping(round_trips: &[Value]) -> Overrides {
     let mut overrides = Overrides::default();
-    overrides.sweep.add(settings.iter().copied());
+    overrides.set(Setting::Rtt, round_trips);
     overrides
 }
 
@@ -64,7 +65,7 @@ fn max_clients_decides_on_short_trials_also_in_the_stored_suite() {
 
 #[test]
 fn one_slow_configuration_gives_its_whole_workload_long_trials() {
-    let rtt = |ms| Assignment::Rtt(Duration::from_millis(ms));
+    let rtt = |ms| Value::Time(Duration::from_millis(ms));
     assert_eq!(
         trials_and_millis(WORKLOAD, &sweeping(&[rtt(0), rtt(10)])),
         [(20, 400); 2]

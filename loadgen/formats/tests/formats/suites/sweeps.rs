@@ -4,7 +4,8 @@ use std::fs;
 use std::time::Duration;
 
 use telegraft_cluster::log::Durability;
-use telegraft_formats::suite::{Assignment, Overrides, Suite, SuiteError};
+use telegraft_formats::settings::{Setting, Value};
+use telegraft_formats::suite::{Overrides, Suite, SuiteError};
 use telegraft_formats::workload::Sizes;
 
 use super::{SUITE, WORKLOAD, directory, load_in, load_suite, stored_text};
@@ -42,9 +43,9 @@ fn names(suite: &Suite) -> Vec<String> {
         .collect()
 }
 
-fn sweeping(settings: impl IntoIterator<Item = Assignment>) -> Overrides {
+fn sweeping(setting: Setting, values: &[Value]) -> Overrides {
     let mut overrides = Overrides::default();
-    overrides.sweep.add(settings);
+    overrides.set(setting, values);
     overrides
 }
 
@@ -91,8 +92,8 @@ fn sweeps_form_a_cartesian_product_and_parts_inherit_them() {
 #[test]
 fn a_written_suite_has_the_same_sweeps() {
     let mut single = Overrides::default();
-    Assignment::Rtt(Duration::from_millis(2)).set_in(&mut single);
-    let sizes = sweeping([64, 1024].map(Assignment::MessageBytes));
+    single.set(Setting::Rtt, &[Value::Time(Duration::from_millis(2))]);
+    let sizes = sweeping(Setting::MessageBytes, &[64, 1024].map(Value::Bytes));
     for overrides in [Overrides::default(), single, sizes] {
         let suite = load(SWEPT, &overrides).unwrap();
         let dir = tempfile::tempdir().unwrap();
@@ -107,7 +108,7 @@ fn a_written_suite_has_the_same_sweeps() {
 #[test]
 fn an_option_replaces_the_list_of_its_setting() {
     let mut single = Overrides::default();
-    Assignment::Clients(3).set_in(&mut single);
+    single.set(Setting::Clients, &[Value::Count(3)]);
     let suite = load(SWEPT, &single).unwrap();
     let configurations = suite.resolve().unwrap();
     assert_eq!(configurations.len(), 7);
@@ -118,7 +119,11 @@ fn an_option_replaces_the_list_of_its_setting() {
     );
 
     // A list is a new set of combinations, so the parts are left out.
-    let suite = load(SWEPT, &sweeping([2, 4].map(Assignment::Clients))).unwrap();
+    let suite = load(
+        SWEPT,
+        &sweeping(Setting::Clients, &[2, 4].map(Value::Count)),
+    )
+    .unwrap();
     assert_eq!(names(&suite)[0], "telegraft-3-small-clients-2-rtt-0s");
     assert_eq!(names(&suite).len(), 6);
 }
@@ -141,21 +146,34 @@ fn invalid_lists_are_refused_with_their_line() {
         let found = found.unwrap_err().to_string();
         assert!(found.contains(error), "{found}");
     }
-    for (settings, error) in [
-        ([4, 4].map(Assignment::Clients), "--clients is named twice"),
-        ([64, 8].map(Assignment::MessageBytes), "8 is out of bounds"),
+    for (setting, values, error) in [
+        (
+            Setting::Clients,
+            [4, 4].map(Value::Count),
+            "--clients is named twice",
+        ),
+        (
+            Setting::MessageBytes,
+            [64, 8].map(Value::Bytes),
+            "8 is out of bounds",
+        ),
     ] {
-        let found = load(SUITE, &sweeping(settings)).unwrap_err().to_string();
+        let found = load(SUITE, &sweeping(setting, &values))
+            .unwrap_err()
+            .to_string();
         assert!(found.contains(error), "{found}");
     }
 }
 
 #[test]
 fn a_sweep_with_too_many_combinations_is_refused_before_it_is_expanded() {
-    let clients = (1..=900).map(Assignment::Clients);
-    let sizes = (101..=1000).map(Assignment::MessageBytes);
-    let rates = (1..=900).map(|rate| Assignment::Rate(rate.into()));
-    let suite = load(SUITE, &sweeping(clients.chain(sizes).chain(rates))).unwrap();
+    let clients: Vec<_> = (1..=900).map(Value::Count).collect();
+    let sizes: Vec<_> = (101..=1000).map(Value::Bytes).collect();
+    let rates: Vec<_> = (1..=900).map(|rate| Value::Rate(rate.into())).collect();
+    let mut overrides = sweeping(Setting::Clients, &clients);
+    overrides.set(Setting::MessageBytes, &sizes);
+    overrides.set(Setting::Rate, &rates);
+    let suite = load(SUITE, &overrides).unwrap();
     let error = suite.resolve().unwrap_err().to_string();
     assert!(error.contains("729000000 runs"), "{error}");
 }
