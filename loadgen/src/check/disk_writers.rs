@@ -58,7 +58,7 @@ impl DiskCounters {
         })
     }
 
-    fn read(stat: &Path) -> Option<Self> {
+    pub(super) fn read(stat: &Path) -> Option<Self> {
         DiskCounters::parse(&fs::read_to_string(stat).ok()?)
     }
 
@@ -352,6 +352,7 @@ mod tests {
         let disk = DiskCounters::parse(&format!("{stat} 400 100\n")).unwrap();
         assert_eq!(disk.written_bytes, 1 << 20);
         assert_eq!(disk.write_requests, 5);
+        assert_eq!(disk.flushes, 400);
         assert_eq!(disk.mean_flush_us(), Some(250.0));
     }
 }

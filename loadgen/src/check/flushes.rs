@@ -2,7 +2,6 @@
 //! disk's flushes are counted. The counter includes other programs' flushes, so it is also read
 //! over an idle period.
 
-use std::fs;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -13,6 +12,8 @@ use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::recorder::Window;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, sleep_until};
+
+use super::disk_writers::DiskCounters;
 
 /// In each round the client writes, and then stays idle for the same time.
 const ROUNDS: usize = 5;
@@ -69,7 +70,7 @@ impl Disk {
     }
 
     fn flushes(&self) -> Option<u64> {
-        parse_flushes(&fs::read_to_string(&self.stat).ok()?)
+        Some(DiskCounters::read(&self.stat)?.flushes)
     }
 
     /// Counts the flushes in the window. A stop ends the window early.
@@ -120,11 +121,6 @@ pub(super) fn stat_file(directory: &Path) -> io::Result<PathBuf> {
     Ok(path.join("stat"))
 }
 
-/// Returns the 16th number of a disk's statistics: the flushes that it has completed.
-fn parse_flushes(stat: &str) -> Option<u64> {
-    stat.split_ascii_whitespace().nth(15)?.parse().ok()
-}
-
 /// The flushes for each write of a round: while the client wrote, and while it waited.
 #[derive(Clone, Copy, Default)]
 struct Round {
@@ -163,13 +159,5 @@ mod tests {
             |busy: [f64; ROUNDS]| caused_by_writes(busy.map(|busy| Round { busy, idle: 0.0 }));
         assert_eq!(found([0.0, 40.0, 3.0, 0.0, 9.0]), Some(0.0));
         assert_eq!(found([1.0, 41.0, 4.0, 1.0, 10.0]), Some(1.0));
-    }
-
-    #[test]
-    fn flushes_are_the_16th_number() {
-        let stat = "  1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 4711 17\n";
-        assert_eq!(parse_flushes(stat), Some(4711));
-        // Kernels before 5.5 do not count them.
-        assert_eq!(parse_flushes("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15"), None);
     }
 }

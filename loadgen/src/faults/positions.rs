@@ -6,7 +6,7 @@ use std::time::Duration;
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::local::Replica;
 use telegraft_formats::results::{PositionRow, ReplicaRole, SCHEMA_VERSION};
-use telegraft_generator::driver::telegraft::inspector::Status;
+use telegraft_generator::driver::telegraft::inspector::status;
 use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::recorder::Window;
 use tokio::task::JoinSet;
@@ -71,7 +71,7 @@ async fn poll(run_id: &str, replica: &Replica, from: Instant, rows: &mut Vec<Pos
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {
         ticks.tick().await;
-        let Some(status) = status(&client, &replica.url).await else {
+        let Ok(status) = status(&client, &replica.url).await else {
             continue;
         };
         // A user's program may name any role.
@@ -87,9 +87,4 @@ async fn poll(run_id: &str, replica: &Replica, from: Instant, rows: &mut Vec<Pos
             last_index: status.last_index,
         });
     }
-}
-
-async fn status(client: &ReplicaClient, url: &str) -> Option<Status> {
-    let body = client.get(url, "/v1/status").await.ok()?;
-    serde_json::from_slice(&body).ok()
 }

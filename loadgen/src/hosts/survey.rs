@@ -103,12 +103,12 @@ impl Hosts {
                 .iter()
                 .zip(&mut round_trips)
                 .filter_map(|(host, round_trips_us)| {
-                    Some(TestbedHost::new(
-                        names[*host].clone(),
-                        descriptions[*host].address?,
+                    Some(TestbedHost {
+                        name: names[*host].clone(),
+                        address: descriptions[*host].address?,
                         round_trips_us,
-                        descriptions[*host].environment.clone(),
-                    ))
+                        environment: descriptions[*host].environment.clone(),
+                    })
                 });
         let generator = self.roster.generator;
         let name = generator.map(|host| names[host].clone());

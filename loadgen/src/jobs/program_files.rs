@@ -181,7 +181,7 @@ impl Build {
     }
 }
 
-fn hash_content(path: &Path) -> io::Result<u64> {
+pub(super) fn hash_content(path: &Path) -> io::Result<u64> {
     let mut file = File::open(path)?;
     let mut hasher = Xxh3::new();
     let mut buffer = vec![0; 64 << 10];

@@ -1,10 +1,10 @@
 //! Changes of leader and new checkpoints between scrapes.
 
-use telegraft_formats::results::{EventKind, EventRow, SCHEMA_VERSION};
+use telegraft_formats::results::{EventKind, EventRow};
 use tokio::time::Instant;
 
 use super::Round;
-use super::replica::rounded;
+use crate::faults::event_row;
 
 /// The leader in one round of scrapes.
 #[derive(Clone, Copy, Debug)]
@@ -107,13 +107,7 @@ impl Changes {
     }
 
     fn record_event(&mut self, at: Instant, event: EventKind, replica: u64, detail: String) {
-        self.events.push(EventRow {
-            schema_version: SCHEMA_VERSION,
-            run_id: self.run_id.clone(),
-            at_s: rounded(at.saturating_duration_since(self.from).as_secs_f64(), 1e3),
-            event: event.into(),
-            replica,
-            detail,
-        });
+        let row = event_row(&self.run_id, self.from, at, event, replica, &detail);
+        self.events.push(row);
     }
 }

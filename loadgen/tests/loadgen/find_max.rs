@@ -9,8 +9,8 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use telegraft_formats::results::{LatencyUs, ProbeRow, Row as _, SCHEMA_VERSION, searches};
 use telegraft_loadgen::jobs::find_max::{
-    FoundMax, GENERATOR_TRIES, Limit, MAX_PROBES, MAX_RATE_PER_S, MIN_RATE_PER_S, Options, search,
-    table,
+    FoundMax, GENERATOR_TRIES, Limit, MAX_PROBES, MAX_RATE_PER_S, MIN_RATE_PER_S, Options, Probed,
+    search, table,
 };
 
 /// Returns the default options with this first rate.
@@ -65,6 +65,13 @@ fn poll_once<T>(future: impl Future<Output = T>) -> T {
     }
 }
 
+fn with_enough_connections(row: ProbeRow) -> Probed {
+    Probed {
+        row,
+        lacked_connections: false,
+    }
+}
+
 fn find(options: Options, mut probe: impl FnMut(f64, usize) -> ProbeRow) -> FoundMax {
     options.check().unwrap();
     let mut probed = Vec::new();
@@ -74,7 +81,7 @@ fn find(options: Options, mut probe: impl FnMut(f64, usize) -> ProbeRow) -> Foun
             ..probe(rate, nth)
         };
         probed.push(row.clone());
-        ready(Ok::<_, Infallible>(row))
+        ready(Ok::<_, Infallible>(with_enough_connections(row)))
     };
     let Ok(found) = poll_once(search(options, probe));
     assert_eq!(probed, found.probes, "each probe is reported");
@@ -352,7 +359,7 @@ fn a_failed_probe_ends_the_search() {
     let probe = |rate: f64, nth: usize| {
         last = nth;
         ready(if nth < 3 {
-            Ok(valid_probe(rate, true))
+            Ok(with_enough_connections(valid_probe(rate, true)))
         } else {
             Err("no cluster")
         })
@@ -402,7 +409,7 @@ fn the_table_is_sorted_by_rate_and_the_rows_by_time() {
         _ => saturated_probe(rate),
     });
     assert_eq!(
-        table(&found.probes),
+        table(&found.probes, &[], &[]),
         "\
 offered/s  achieved/s     p50      p99     p99.9  meets
       100       100.0  850 µs  12.3 ms     19 ms  yes

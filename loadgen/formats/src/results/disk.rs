@@ -91,11 +91,6 @@ impl SyncStalls {
         self.count
     }
 
-    /// The number of stalls per second.
-    pub fn per_s(&self) -> f64 {
-        self.count as f64 / self.seconds.max(1e-6)
-    }
-
     /// The median time of a stall in microseconds; none without stalls.
     pub fn median_us(&self) -> Option<f64> {
         self.median_us
@@ -235,7 +230,7 @@ mod tests {
         };
         let stalls = find_stalls(1_000, 10_000);
         assert_eq!((stalls.count(), stalls.median_us()), (10, Some(10_000.0)));
-        assert!((stalls.per_s() - 10.0).abs() < 1e-9, "{stalls:?}");
+        assert!((stalls.seconds() - 1.0).abs() < 1e-9, "{stalls:?}");
         assert_eq!(find_stalls(100, 4_000).count(), 0);
         assert_eq!(find_stalls(8_000, 16_000).median_us(), None);
     }

@@ -62,21 +62,6 @@ pub struct TestbedGenerator {
 }
 
 impl TestbedHost {
-    /// Describes a host of replicas.
-    pub fn new(
-        name: String,
-        address: IpAddr,
-        round_trips_us: BTreeMap<String, f64>,
-        environment: Environment,
-    ) -> Self {
-        TestbedHost {
-            name,
-            address,
-            round_trips_us,
-            environment,
-        }
-    }
-
     /// Returns both ends and the round trip of the link to this host. `round_trips_us` were
     /// measured on `from`.
     fn link<'a>(
@@ -94,9 +79,7 @@ impl Testbed {
     pub fn host(&self, name: &str) -> Option<&TestbedHost> {
         self.hosts.iter().find(|host| host.name == name)
     }
-}
 
-impl Testbed {
     /// Describes the hosts of a job that has one load generator.
     pub fn new(
         generator: Option<String>,

@@ -140,22 +140,8 @@ impl FromStr for System {
     }
 }
 
-impl TryFrom<&str> for System {
-    type Error = UnknownName;
-
-    fn try_from(text: &str) -> Result<Self, UnknownName> {
-        text.parse()
-    }
-}
-
 impl From<System> for &'static str {
     fn from(system: System) -> Self {
-        system.name()
-    }
-}
-
-impl From<&System> for &'static str {
-    fn from(system: &System) -> Self {
         system.name()
     }
 }

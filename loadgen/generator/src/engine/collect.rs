@@ -19,8 +19,6 @@ pub struct Collected {
     pub total: Box<ByKind>,
     /// One row for each kind and second.
     pub rows: Vec<IntervalRow>,
-    /// The operations of all kinds that succeeded in each second, whenever they were due.
-    pub ok: Vec<u64>,
     /// The median response time over all kinds in each second, in microseconds.
     pub p50_us: Vec<u64>,
 }
@@ -159,7 +157,6 @@ impl Collector {
             self.collected.rows.push(row);
             all_kinds.add(counts);
         }
-        self.collected.ok.push(all_kinds.answered());
         let p50_us = all_kinds.response.value_at_quantile(0.5);
         self.collected.p50_us.push(p50_us);
         add(&mut self.collected.total, counts);

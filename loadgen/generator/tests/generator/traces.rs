@@ -115,15 +115,13 @@ fn lines_become_steps() {
     );
     assert_eq!(trace.raised, 1, "five bytes cannot hold an id");
     assert_eq!(trace.memberships(), [vec![0], vec![0, 1], vec![]]);
-    assert_eq!(trace.creators(), [1, 1]);
 }
 
 #[test]
-fn the_first_user_creates_a_room_that_is_only_joined() {
+fn a_join_needs_no_membership_before_the_load() {
     let trace = read_rows("0,alice,inbox,,\n0,bob,join,lobby,\n").unwrap();
     assert!(trace.memberships().iter().all(Vec::is_empty));
     assert_eq!(trace.memberships().len(), 2);
-    assert_eq!(trace.creators(), [0]);
 }
 
 #[test]

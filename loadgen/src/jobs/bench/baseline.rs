@@ -19,10 +19,10 @@ use telegraft_formats::systems::System;
 use telegraft_formats::workload::printable;
 use telegraft_generator::driver::{Installed, NotInstalled};
 use tokio::time::{Instant, sleep};
-use xxhash_rust::xxh3::Xxh3;
 
 use super::Job;
 use crate::jobs::JobError;
+use crate::jobs::program_files::hash_content;
 use crate::jobs::run::PlannedRun;
 
 const BASELINE: Value = Value::Word("baseline");
@@ -74,7 +74,7 @@ pub(super) async fn find(job: &Job, runs: &[PlannedRun]) -> Result<Option<Instal
         return Ok(None);
     };
     let mut installed = identify(path).await.map_err(|why| unusable(path, why))?;
-    if content_hash(&job.binary).ok() == content_hash(&installed.binary).ok() {
+    if hash_content(&job.binary).ok() == hash_content(&installed.binary).ok() {
         say!(
             "warning: the baseline {} is identical to this binary",
             path.display()
@@ -114,23 +114,13 @@ async fn identify(path: &Path) -> io::Result<Installed> {
     let ["telegraft", version, ..] = words[..] else {
         return Err(io::Error::other("--version does not name telegraft"));
     };
-    let hash = content_hash(&binary)?;
+    let hash = hash_content(&binary)?;
     Ok(Installed {
         system: System::Telegraft,
         binary,
         version: format!("{}+{hash:016x}", printable(version)),
         warning: None,
     })
-}
-
-fn content_hash(path: &Path) -> io::Result<u64> {
-    let mut file = File::open(path)?;
-    let mut hash = Xxh3::new();
-    let mut chunk = vec![0; 1 << 16];
-    while let read @ 1.. = file.read(&mut chunk)? {
-        hash.update(&chunk[..read]);
-    }
-    Ok(hash.digest())
 }
 
 /// Returns the start of what the program prints for `--version`.

@@ -23,7 +23,7 @@ use telegraft_generator::engine::Stop;
 pub use super::outcome::SearchResult;
 use super::outcome::title;
 use super::probing::{EarlyEnd, ProbeCluster, ProbeLog, Prober};
-use super::{MAX_RATE_PER_S, MIN_RATE_PER_S, Options, search_with};
+use super::{MAX_RATE_PER_S, MIN_RATE_PER_S, Options, search};
 use crate::check::interface::PeerLinks;
 use crate::hosts::overview::{PlannedCluster, warn_of_timeouts};
 use crate::hosts::programs::Upload;
@@ -510,7 +510,7 @@ impl SearchTask {
             prober.calibrate_durations(self.explicit).await?;
         }
         let probe = async |rate, nth| prober.probe(rate, nth).await;
-        let search_result = search_with(self.options, probe).await;
+        let search_result = search(self.options, probe).await;
         prober.progress.finish();
         let mut notes = prober.log.notes.clone();
         let violated = matches!(search_result, Err(EarlyEnd::Violated));

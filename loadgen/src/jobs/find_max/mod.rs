@@ -134,19 +134,12 @@ impl Estimate {
 }
 
 /// A probe, with what its row does not record.
-struct Probed {
-    row: ProbeRow,
+#[derive(Debug)]
+pub struct Probed {
+    /// Its row of `probes.csv`.
+    pub row: ProbeRow,
     /// Whether operations waited because the generator had too few connections.
-    lacked_connections: bool,
-}
-
-impl From<ProbeRow> for Probed {
-    fn from(row: ProbeRow) -> Self {
-        Probed {
-            row,
-            lacked_connections: false,
-        }
-    }
+    pub lacked_connections: bool,
 }
 
 /// Searches the highest rate. `probe` makes one run, given its rate and its number, from 1.
@@ -158,15 +151,7 @@ impl From<ProbeRow> for Probed {
 /// The first error of `probe` ends the search.
 pub async fn search<E>(
     options: Options,
-    probe: impl AsyncFnMut(f64, usize) -> Result<ProbeRow, E>,
-) -> Result<FoundMax, E> {
-    search_with(options, probe).await
-}
-
-/// Like [`search`], for probes that may know more than their rows.
-async fn search_with<R: Into<Probed>, E>(
-    options: Options,
-    probe: impl AsyncFnMut(f64, usize) -> Result<R, E>,
+    probe: impl AsyncFnMut(f64, usize) -> Result<Probed, E>,
 ) -> Result<FoundMax, E> {
     if let Err(error) = options.check() {
         panic!("the options are checked before: {error}");
@@ -228,7 +213,7 @@ struct Search<P> {
     probes: Vec<ProbeRow>,
 }
 
-impl<R: Into<Probed>, E, P: AsyncFnMut(f64, usize) -> Result<R, E>> Search<P> {
+impl<E, P: AsyncFnMut(f64, usize) -> Result<Probed, E>> Search<P> {
     /// Probes a rate, again if the generator could not keep up. Returns `Limit::Probes` if no probe
     /// is left.
     async fn probe_rate(&mut self, rate: f64) -> Result<RateResult, E> {
@@ -236,7 +221,7 @@ impl<R: Into<Probed>, E, P: AsyncFnMut(f64, usize) -> Result<R, E>> Search<P> {
             if self.probes.len() == MAX_PROBES {
                 return Ok(RateResult::Fails(Limit::Probes));
             }
-            let probe: Probed = (self.probe)(rate, self.probes.len() + 1).await?.into();
+            let probe = (self.probe)(rate, self.probes.len() + 1).await?;
             let ProbeRow { valid, meets, .. } = probe.row;
             self.probes.push(probe.row);
             match (valid, meets) {

@@ -9,7 +9,7 @@ use telegraft_formats::suite::{Suite, goals, inline_workloads};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::{Workload, counted};
 
-use super::report::table_with;
+use super::report::table;
 use super::{FoundMax, Limit};
 
 /// The outcome of a search. The rows of all probes are in the result directory.
@@ -91,7 +91,7 @@ impl SearchResult {
     /// Returns the table of the probes. Percentiles other than p50, p99 and p99.9 come from the
     /// result directory, and are left out if it cannot be read.
     fn table(&self) -> String {
-        table_with(&self.probes, &self.workloads(), &self.runs())
+        table(&self.probes, &self.workloads(), &self.runs())
     }
 
     /// Returns the result and all probes as a JSON object in one line.

@@ -46,14 +46,9 @@ impl fmt::Display for FoundMax {
     }
 }
 
-/// Formats the probes as a table for the terminal, sorted by rate.
-pub fn table(probes: &[ProbeRow]) -> String {
-    table_with(probes, &[], &[])
-}
-
-/// Like [`table`], with a column for each percentile that has an SLO in `workloads`. Their values
-/// come from the probes' `runs`.
-pub(super) fn table_with(probes: &[ProbeRow], workloads: &[Workload], runs: &[RunRow]) -> String {
+/// Formats the probes as a table for the terminal, sorted by rate. Each percentile that has an SLO
+/// in `workloads` gets a column, whose values come from the probes' `runs`.
+pub fn table(probes: &[ProbeRow], workloads: &[Workload], runs: &[RunRow]) -> String {
     let slos = workloads.iter().flat_map(|workload| workload.slo.values());
     let mut percentiles = BTreeSet::from([500, 990, 999]);
     percentiles.extend(slos.flat_map(Slo::limits).map(|(per_mille, ..)| per_mille));

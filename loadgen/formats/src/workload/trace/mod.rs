@@ -109,34 +109,16 @@ impl Trace {
     /// member of them before the load begins. Rooms that a user only joins are not included.
     pub fn memberships(&self) -> Vec<Vec<u32>> {
         let mut rooms = vec![Vec::new(); self.users.len()];
-        for (user, room) in self.first_visits() {
-            rooms[user as usize].push(room);
+        let mut seen = HashSet::new();
+        for step in &self.steps {
+            if matches!(step.kind, Kind::Send | Kind::Read) && seen.insert((step.user, step.room)) {
+                rooms[step.user as usize].push(step.room);
+            }
         }
         for rooms in &mut rooms {
             rooms.sort_unstable();
         }
         rooms
-    }
-
-    /// Returns the creator of each room: the first user who sends to it or reads it. For a room
-    /// that users only join, this is the recording's first user.
-    pub fn creators(&self) -> Vec<u32> {
-        let mut creators = vec![None; self.rooms.len()];
-        for (user, room) in self.first_visits() {
-            creators[room as usize].get_or_insert(user);
-        }
-        creators.iter().map(|user| user.unwrap_or(0)).collect()
-    }
-
-    /// Returns each pair of a user and a room that the user sends to or reads, once, in order of
-    /// time.
-    fn first_visits(&self) -> impl Iterator<Item = (u32, u32)> {
-        let mut seen = HashSet::new();
-        self.steps
-            .iter()
-            .filter(|step| matches!(step.kind, Kind::Send | Kind::Read))
-            .map(|step| (step.user, step.room))
-            .filter(move |visit| seen.insert(*visit))
     }
 }
 

@@ -48,7 +48,11 @@ impl Status {
 /// The status of each replica that responded, by its number.
 pub type Statuses = BTreeMap<u64, Status>;
 
-pub(super) async fn status(client: &ReplicaClient, url: &str) -> Result<Status, ReadBackError> {
+/// Asks the replica at `url` for its status.
+///
+/// # Errors
+/// The request fails, or the response is not a status.
+pub async fn status(client: &ReplicaClient, url: &str) -> Result<Status, ReadBackError> {
     let body = client.get(url, "/v1/status").await?;
     let unreadable = |error| format!("GET /v1/status: invalid response: {error}").into();
     serde_json::from_slice(&body).map_err(unreadable)
