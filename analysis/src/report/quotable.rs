@@ -5,8 +5,9 @@ use std::path::PathBuf;
 
 use telegraft_formats::results::Percentile;
 
-use super::document::Document;
+use super::document::{Document, Table};
 use super::outline::EntryKind;
+use super::wording::context::{Context, MAIN_CLUSTER_SIZE};
 use super::wording::precedence::Precedence;
 use super::{Arguments, draft};
 use crate::AnalysisError;
@@ -16,7 +17,12 @@ use crate::lists::distinct;
 /// A report, and those of its experiments.
 pub(crate) struct Quotable {
     pub(crate) document: Document,
+    /// The NAME of its experiment. The results that answer the questions have none.
+    pub(crate) name: Option<String>,
+    /// The highest of its configurations.
     pub(crate) precedence: Precedence,
+    /// The workload and the system of each main configuration, as tables name them.
+    main_names: Vec<[String; 2]>,
     /// As the user gave them.
     pub(crate) directories: Vec<PathBuf>,
     /// Each as if no other had been given. There are none, or several.
@@ -27,7 +33,9 @@ impl Quotable {
     pub(crate) fn new(document: Document) -> Quotable {
         Quotable {
             document,
+            name: None,
             precedence: Precedence::None,
+            main_names: Vec::new(),
             directories: Vec::new(),
             experiments: Vec::new(),
         }
@@ -45,7 +53,9 @@ impl Quotable {
         for (entry, own) in zip(&draft.outline.entries, draft.own_reports) {
             let data = &*entry.data;
             let mut quotable = Quotable {
+                name: (entry.kind != EntryKind::Questions).then(|| entry.name.id.clone()),
                 precedence: own.precedence,
+                main_names: main_names(&entry.context()),
                 directories: paths(data, 0..data.sources.len()),
                 ..Quotable::new(own.document)
             };
@@ -54,9 +64,11 @@ impl Quotable {
             if entry.kind == EntryKind::Questions && answering.len() > 1 {
                 for experiment in answering {
                     let alone = Arguments::unnamed(&paths(data, experiment.directories));
-                    quotable
-                        .experiments
-                        .push(Quotable::read(&alone, percentiles)?);
+                    let report = Quotable::read(&alone, percentiles)?;
+                    quotable.experiments.push(Quotable {
+                        name: None,
+                        ..report
+                    });
                 }
             }
             entries.push(quotable);
@@ -69,9 +81,29 @@ impl Quotable {
             None => entries.remove(0),
         })
     }
+
+    /// Whether a row of one of its tables names a main configuration of a built-in suite.
+    pub(crate) fn is_main_row(&self, table: &Table, row: usize) -> bool {
+        let cells = &table.rows[row][..table.name_columns()];
+        let is_named = |name: &String| cells.iter().any(|cell| cell.unmarked().shown() == *name);
+        // The summary has the replicas in a column of their own.
+        if table.preferred_rows.contains(&row) {
+            return self.precedence == Precedence::Main && is_named(&MAIN_CLUSTER_SIZE.to_string());
+        }
+        let mut main = self.main_names.iter();
+        main.any(|names| names.iter().all(is_named))
+    }
 }
 
-fn paths(data: &Data, directories: impl IntoIterator<Item = usize>) -> Vec<PathBuf> {
+fn main_names(context: &Context<'_>) -> Vec<[String; 2]> {
+    let main = context.select(|group| Precedence::of_group(context, group) == Precedence::Main);
+    main.iter()
+        .map(|group| [group.config().workload.clone(), group.system()])
+        .collect()
+}
+
+/// Returns directories as the user gave them. The searches of one `find-max` count as one.
+pub(super) fn paths(data: &Data, directories: impl IntoIterator<Item = usize>) -> Vec<PathBuf> {
     let sources = directories.into_iter().map(|at| &data.sources[at]);
     distinct(sources.map(|source| source.search_directory().unwrap_or(&source.path).to_owned()))
 }

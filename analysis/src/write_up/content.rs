@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::error::Problem;
-use super::markers::MarkerKind;
+use super::markers::{MarkerKind, Request};
 use super::value::value;
 use super::warning::Concern;
 use crate::report::document::text::{escape, first_sentence};
@@ -26,13 +26,17 @@ pub(super) struct Content {
 /// If the report has nothing with this name, a key fits several values, or a figure's file is missing.
 pub(super) fn content(
     report: &Quotable,
-    kind: MarkerKind,
-    name: &str,
+    request: Request<'_>,
     file: &Path,
     link: &mut Link<'_>,
 ) -> Result<Content, Problem> {
+    let report = match request.experiment() {
+        Some(name) => experiment(report, name)?,
+        None => report,
+    };
     let document = &report.document;
-    let markdown = match kind {
+    let name = request.name;
+    let markdown = match request.kind {
         MarkerKind::Table => table(document, name)?.for_readers().markdown_with_caption(),
         MarkerKind::Figure => figure(document, name, link)?,
         MarkerKind::Findings => findings(document, name)?,
@@ -44,22 +48,20 @@ pub(super) fn content(
     })
 }
 
+fn experiment<'a>(report: &'a Quotable, name: &str) -> Result<&'a Quotable, Problem> {
+    let all = report.experiments.iter().chain([report]);
+    let named = all.filter_map(|one| Some((one.name.as_deref()?, one)));
+    find("experiment", name, named)
+}
+
 pub(super) fn table<'a>(document: &'a Document, name: &str) -> Result<&'a Table, Problem> {
-    let tables = document.tables();
-    let found = tables.iter().find(|table| table.name == name);
-    found.copied().ok_or_else(|| {
-        let names = tables.iter().map(|table| table.name.clone());
-        unknown_name("table", name, names.collect())
-    })
+    let tables = document.tables().into_iter();
+    find("table", name, tables.map(|table| (&*table.name, table)))
 }
 
 fn figure(document: &Document, name: &str, link: &mut Link<'_>) -> Result<String, Problem> {
-    let figures = document.figures();
-    let found: Option<&&Figure> = figures.iter().find(|figure| figure.name == name);
-    let figure = found.ok_or_else(|| {
-        let names = figures.iter().map(|figure| figure.name.clone());
-        unknown_name("figure", name, names.collect())
-    })?;
+    let figures = document.figures().into_iter();
+    let figure = find("figure", name, figures.map(|one| (&*one.name, one)))?;
     let picture = format!(
         "![{}]({})",
         escape(first_sentence(&figure.alt)).replace(']', "\\]"),
@@ -76,18 +78,9 @@ fn figure(document: &Document, name: &str, link: &mut Link<'_>) -> Result<String
 fn findings(document: &Document, anchor: &str) -> Result<String, Problem> {
     let summary = document.summary();
     let sections = [&summary].into_iter().chain(document.all_sections());
-    let mut items_by_anchor: Vec<_> = sections
-        .map(|section| (section.anchor.as_str(), list_items(section)))
-        .collect();
-    items_by_anchor.retain(|(_, items)| !items.is_empty());
-    let found = items_by_anchor.iter().find(|(known, _)| *known == anchor);
-    let (_, items) = found.ok_or_else(|| {
-        let names = items_by_anchor
-            .iter()
-            .map(|(anchor, _)| (*anchor).to_owned());
-        unknown_name("section with findings", anchor, names.collect())
-    })?;
-    Ok(items.join("\n"))
+    let lists = sections.map(|section| (&*section.anchor, list_items(section)));
+    let lists = lists.filter(|(_, items)| !items.is_empty());
+    Ok(find("section with findings", anchor, lists)?.join("\n"))
 }
 
 /// Returns the findings of a section as Markdown.
@@ -112,6 +105,22 @@ fn list_items(section: &Section) -> Vec<String> {
         }
     }
     [warnings, list].concat()
+}
+
+/// Returns the first candidate with this name. The error says what kind of `item` they are.
+pub(super) fn find<'n, T>(
+    item: &str,
+    name: &str,
+    candidates: impl Iterator<Item = (&'n str, T)>,
+) -> Result<T, Problem> {
+    let mut known = Vec::new();
+    for (other, candidate) in candidates {
+        if other == name {
+            return Ok(candidate);
+        }
+        known.push(other.to_owned());
+    }
+    Err(unknown_name(item, name, known))
 }
 
 pub(super) fn unknown_name(item: &str, name: &str, known: Vec<String>) -> Problem {

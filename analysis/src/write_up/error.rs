@@ -113,10 +113,5 @@ fn describe_known_names(names: &[String]) -> String {
     if names.is_empty() {
         return "the results have none".to_owned();
     }
-    let shown = &names[..names.len().min(MAX_LISTED_NAMES)];
-    let more = match names.len() - shown.len() {
-        0 => String::new(),
-        more => format!(" and {more} more"),
-    };
-    format!("there are {}{more}", shown.join(", "))
+    format!("there are {}", up_to(MAX_LISTED_NAMES, names.to_vec()))
 }

@@ -8,11 +8,11 @@ use std::path::{Component, Path, PathBuf};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tempfile::NamedTempFile;
 
-use telegraft_formats::results::Percentile;
+use telegraft_formats::results::{Percentile, ResultsError};
 
 use super::content::{Content, content};
 use super::error::{LineError, Problem};
-use super::markers::Request;
+use super::markers::{FROM, Request};
 use super::refresh::refresh;
 use super::warning::{Concern, Warning};
 use crate::input::arguments::Arguments;
@@ -22,7 +22,7 @@ use crate::report::document::Figure;
 use crate::report::document::text::one_line;
 use crate::report::output::own_files::is_plot;
 use crate::report::quotable::Quotable;
-use crate::{AnalysisError, report};
+use crate::{AnalysisError, io_failure, report};
 
 /// The directory of the plots in a result directory.
 const PLOTS: &str = "plots";
@@ -52,15 +52,8 @@ pub enum WriteUpError {
     #[error(transparent)]
     Analysis(#[from] AnalysisError),
     /// The file cannot be read or written.
-    #[error("cannot {action} {}: {source}", path.display())]
-    Io {
-        /// `read` or `write`.
-        action: &'static str,
-        /// The file.
-        path: PathBuf,
-        /// The cause.
-        source: io::Error,
-    },
+    #[error(transparent)]
+    Io(#[from] ResultsError),
     /// The file has errors in its markers, or is not UTF-8.
     #[error("{}", format_errors(path, errors))]
     Markers {
@@ -93,16 +86,17 @@ pub fn write_up(
     file: &Path,
     check: bool,
 ) -> Result<(Outcome, Vec<Warning>), WriteUpError> {
-    let bytes = fs::read(file).map_err(io_error("read", file))?;
-    let source = String::from_utf8(bytes).map_err(|error| WriteUpError::Markers {
+    let bytes = fs::read(file).map_err(io_failure("read", file))?;
+    let in_file = |errors| WriteUpError::Markers {
         path: file.to_owned(),
-        errors: vec![not_utf8(&error)],
-    })?;
+        errors,
+    };
+    let source = String::from_utf8(bytes).map_err(|error| in_file(vec![not_utf8(&error)]))?;
     let default_results = Results::read(paths, percentiles, out, file)?;
     let mut other_results: BTreeMap<PathBuf, Results> = BTreeMap::new();
     let mut plot_copies = PlotCopies::new();
     let mut find_content = |request: Request<'_>| {
-        let Some(from) = request.from else {
+        let (Some(from), None) = (request.from, request.experiment()) else {
             return default_results.content(request, &mut plot_copies);
         };
         let directory = file.parent().unwrap_or(Path::new("")).join(from);
@@ -120,7 +114,7 @@ pub fn write_up(
     let mut warnings = Vec::new();
     let text = refresh(&source, |request| {
         let content = find_content(request)?;
-        let from = request.from.map(|from| format!(" from {from}"));
+        let from = request.from.map(|from| format!("{FROM}{from}"));
         let key = one_line(&(request.name.to_owned() + &from.unwrap_or_default()));
         for concern in content.concerns {
             let key = key.clone();
@@ -129,17 +123,14 @@ pub fn write_up(
         Ok(content.markdown)
     });
     let warnings = distinct(warnings);
-    let text = text.map_err(|errors| WriteUpError::Markers {
-        path: file.to_owned(),
-        errors,
-    })?;
+    let text = text.map_err(in_file)?;
     plot_copies.retain(|path, svg| !has_content(path, svg));
     if text == source && plot_copies.is_empty() {
         return Ok((Outcome::Same, warnings));
     }
     if !check {
         write_plots(&plot_copies)?;
-        replace(file, &text).map_err(io_error("write", file))?;
+        replace(file, &text).map_err(io_failure("write", file))?;
     }
     Ok((Outcome::Changed, warnings))
 }
@@ -159,31 +150,10 @@ fn write_plots(copies: &PlotCopies) -> Result<(), WriteUpError> {
     }
     for (path, svg) in copies {
         let directory = path.parent().unwrap_or(Path::new(""));
-        fs::create_dir_all(directory).map_err(io_error("write", directory))?;
-        fs::write(path, svg).map_err(io_error("write", path))?;
+        fs::create_dir_all(directory).map_err(io_failure("write", directory))?;
+        fs::write(path, svg).map_err(io_failure("write", path))?;
     }
     Ok(())
-}
-
-/// A directory of plots.
-struct PlotDirectory {
-    path: PathBuf,
-    /// The same directory, relative to the write-up.
-    link: PathBuf,
-}
-
-impl PlotDirectory {
-    fn new(path: PathBuf, file: &Path) -> Result<Self, WriteUpError> {
-        let link = relative(file, &path).map_err(io_error("read", file))?;
-        Ok(PlotDirectory { path, link })
-    }
-
-    /// Returns `NAME-plots` for the write-up `NAME.md`.
-    fn beside(file: &Path) -> Result<Self, WriteUpError> {
-        let mut name = file.file_stem().unwrap_or_default().to_owned();
-        name.push(format!("-{PLOTS}"));
-        PlotDirectory::new(file.with_file_name(name), file)
-    }
 }
 
 /// The report of some results, with the directory of its plots.
@@ -191,9 +161,7 @@ struct Results {
     report: Quotable,
     /// The write-up.
     file: PathBuf,
-    plots: PlotDirectory,
-    /// Where a plot goes if `plots` has another. That one belongs to its report, so it must stay.
-    copies: PlotDirectory,
+    plots: PathBuf,
     /// The command that writes the report.
     command: String,
 }
@@ -217,8 +185,7 @@ impl Results {
         Ok(Results {
             report,
             file: file.to_owned(),
-            plots: PlotDirectory::new(out.join(PLOTS), file)?,
-            copies: PlotDirectory::beside(file)?,
+            plots: out.join(PLOTS),
             command: report_command(paths, out),
         })
     }
@@ -231,13 +198,7 @@ impl Results {
             concerns.extend(concern);
             Ok(target)
         };
-        let mut content = content(
-            &self.report,
-            request.kind,
-            request.name,
-            &self.file,
-            &mut link,
-        )?;
+        let mut content = content(&self.report, request, &self.file, &mut link)?;
         content.concerns.extend(concerns);
         Ok(content)
     }
@@ -248,31 +209,33 @@ impl Results {
         figure: &Figure,
         copies: &mut PlotCopies,
     ) -> Result<(String, Option<Concern>), Problem> {
-        let file = format!("{}.svg", figure.name);
-        let path = self.plots.path.join(&file);
-        let target = url(&self.plots.link.join(&file));
+        let target =
+            |directory: &Path, name: &str| url(&relative(&self.file, directory).join(name));
+        let mut name = format!("{}.svg", figure.name);
+        let path = self.plots.join(&name);
         if !path.is_file() {
             let command = self.command.clone();
             return Err(Problem::NoFigureFile { path, command });
         }
         let svg = figure.standalone().svg;
         if has_content(&path, &svg) {
-            return Ok((target, None));
+            return Ok((target(&self.plots, &name), None));
         }
+        // The report's plot must stay, so this one goes into `NAME-plots/` beside `NAME.md`.
+        let mut directory = self.file.with_extension("").into_os_string();
+        directory.push(format!("-{PLOTS}"));
+        let directory = Path::new(&directory);
         // Markers may take figures of the same name from different results.
-        let mut file = file;
+        let is_taken = |copy: &Path| copies.get(copy).is_some_and(|other| *other != svg);
         let mut number = 1;
-        while copies
-            .get(&self.copies.path.join(&file))
-            .is_some_and(|other| *other != svg)
-        {
+        while is_taken(&directory.join(&name)) {
             number += 1;
-            file = format!("{}.{number}.svg", figure.name);
+            name = format!("{}.{number}.svg", figure.name);
         }
-        let copy = self.copies.path.join(&file);
+        let copy = directory.join(&name);
         copies.insert(copy.clone(), svg);
         let concern = Concern::CopiedPlot { other: path, copy };
-        Ok((url(&self.copies.link.join(file)), Some(concern)))
+        Ok((target(directory, &name), Some(concern)))
     }
 }
 
@@ -287,15 +250,6 @@ fn report_command(paths: &[PathBuf], out: &Path) -> String {
         command += &format!(" --out {}", out.display());
     }
     command
-}
-
-fn io_error(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> WriteUpError {
-    let path = path.to_owned();
-    move |source| WriteUpError::Io {
-        action,
-        path,
-        source,
-    }
 }
 
 fn not_utf8(error: &std::string::FromUtf8Error) -> LineError {
@@ -322,26 +276,23 @@ fn replace(file: &Path, text: &str) -> io::Result<()> {
 }
 
 /// Returns the relative path from a file to a directory, which need not exist.
-pub(super) fn relative(file: &Path, to: &Path) -> io::Result<PathBuf> {
-    let resolve = |path: &Path| path.canonicalize().or_else(|_| absolute(path));
-    let from = resolve(file)?;
-    let to = resolve(to)?;
+pub(super) fn relative(file: &Path, to: &Path) -> PathBuf {
+    let [from, to] = [file, to].map(resolved);
     let from: Vec<Component<'_>> = from.parent().unwrap_or(&from).components().collect();
     let to: Vec<Component<'_>> = to.components().collect();
     let common_len = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
     let up = from[common_len..].iter().map(|_| Component::ParentDir);
-    Ok(up.chain(to[common_len..].iter().copied()).collect())
+    up.chain(to[common_len..].iter().copied()).collect()
 }
 
 /// Returns the absolute path of a file that may not exist. Symbolic links in existing parts are
 /// resolved.
-fn absolute(path: &Path) -> io::Result<PathBuf> {
-    match (path.parent(), path.file_name()) {
-        (Some(parent), Some(name)) if !parent.as_os_str().is_empty() => {
-            let parent = parent.canonicalize().or_else(|_| absolute(parent))?;
-            Ok(parent.join(name))
-        }
-        _ => Ok(std::env::current_dir()?.join(path)),
+fn resolved(path: &Path) -> PathBuf {
+    let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    match (path.canonicalize(), path.parent(), path.file_name()) {
+        (Ok(existing), ..) => existing,
+        (Err(_), Some(parent), Some(name)) => resolved(parent).join(name),
+        _ => path,
     }
 }
 
@@ -361,10 +312,9 @@ mod tests {
         fs::create_dir_all(work.path().join("results/a b")).expect("it can be made");
         let file = work.path().join("docs/write-up.md");
         fs::write(&file, "").expect("it can be written");
-        let plots =
-            relative(&file, &work.path().join("results/a b/plots")).expect("both are there");
+        let plots = relative(&file, &work.path().join("results/a b/plots"));
         assert_eq!(url(&plots), "../results/a%20b/plots");
-        let sibling = relative(&file, &work.path().join("docs/plots")).expect("both are there");
+        let sibling = relative(&file, &work.path().join("docs/plots"));
         assert_eq!(url(&sibling), "plots");
     }
 

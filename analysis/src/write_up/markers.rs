@@ -1,5 +1,7 @@
 //! Finds the markers of a Markdown file.
 
+use std::ops::Range;
+
 use strum::{EnumString, VariantNames};
 
 use super::error::{LineError, Problem};
@@ -18,60 +20,36 @@ const OPEN: &str = "<!--";
 const CLOSE: &str = "-->";
 const END: &str = "/telegraft";
 const PREFIX: &str = "telegraft:";
-/// Comes before the result directory in a marker.
-const FROM: &str = " from ";
-
-/// A part of a file.
-#[derive(Debug)]
-pub(super) enum Segment<'a> {
-    /// Text outside of markers, which stays as it is.
-    Text(&'a str),
-    /// A marker, its content and its end marker.
-    Marked(Marked<'a>),
-}
+/// Comes before the origin of the results in a marker.
+pub(super) const FROM: &str = " from ";
+/// Begins an origin that is not a directory.
+pub(super) const EXPERIMENT: &str = "experiment ";
 
 /// What a marker asks for, and from which results.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Request<'a> {
     pub(super) kind: MarkerKind,
     pub(super) name: &'a str,
-    /// The result directory; `None` for the results on the command line.
+    /// A result directory or an experiment; `None` for all results on the command line.
     pub(super) from: Option<&'a str>,
 }
 
-/// A marker with its end marker. The old content between them is dropped.
+impl Request<'_> {
+    /// Returns the NAME of a value's `from experiment NAME`.
+    pub(super) fn experiment(&self) -> Option<&str> {
+        let name = self.from?.strip_prefix(EXPERIMENT);
+        name.filter(|_| self.kind == MarkerKind::Value)
+    }
+}
+
+/// A marker with its end marker.
 #[derive(Debug)]
 pub(super) struct Marked<'a> {
     /// The line of the first marker, starting at 1.
     pub(super) line: usize,
     pub(super) request: Request<'a>,
-    /// The marker as it is written in the file.
-    begin: &'a str,
-    /// The end marker as it is written in the file.
-    end: &'a str,
-    /// The line break that the file uses.
-    line_break: &'static str,
-}
-
-impl Marked<'_> {
-    /// Appends both markers to `text`, with new content between them. A value stays on the line of
-    /// its markers; other content has lines of its own.
-    pub(super) fn write(&self, content: &str, text: &mut String) {
-        // A marker in the content would end the content early at the next refresh.
-        let content = content.replace("\\<!--", "<!--").replace("<!--", "&lt;!--");
-        text.push_str(self.begin);
-        if self.request.kind == MarkerKind::Value {
-            text.push_str(content.trim());
-        } else {
-            text.push_str(self.line_break);
-            for line in content.trim_matches('\n').lines() {
-                text.push_str(self.line_break);
-                text.push_str(line);
-            }
-            text.push_str(&self.line_break.repeat(2));
-        }
-        text.push_str(self.end);
-    }
+    /// The offsets of the old content.
+    pub(super) content: Range<usize>,
 }
 
 /// An HTML comment in Markdown.
@@ -123,9 +101,12 @@ impl<'a> Comment<'a> {
     }
 }
 
-/// Splits a file into segments, and finds errors in its markers.
-pub(super) fn parse_segments(source: &str) -> (Vec<Segment<'_>>, Vec<LineError>) {
-    let mut parser = Parser::new(source);
+/// Finds the pairs of markers in a file, and their errors.
+pub(super) fn parse(source: &str) -> (Vec<Marked<'_>>, Vec<LineError>) {
+    let mut parser = Parser {
+        source,
+        ..Parser::default()
+    };
     let mut from = 0;
     while let Some(comment) = next_comment(source, from, parser.open.is_some()) {
         from = comment.end();
@@ -146,32 +127,16 @@ pub(super) fn parse_segments(source: &str) -> (Vec<Segment<'_>>, Vec<LineError>)
     parser.finish()
 }
 
+#[derive(Default)]
 struct Parser<'a> {
     source: &'a str,
-    line_break: &'static str,
-    segments: Vec<Segment<'a>>,
+    marked: Vec<Marked<'a>>,
     errors: Vec<LineError>,
     /// The last marker without an end marker so far.
     open: Option<Comment<'a>>,
-    /// The offset after the last complete segment.
-    parsed_until: usize,
 }
 
 impl<'a> Parser<'a> {
-    fn new(source: &'a str) -> Parser<'a> {
-        Parser {
-            source,
-            line_break: match source.find('\n') {
-                Some(at) if source[..at].ends_with('\r') => "\r\n",
-                _ => "\n",
-            },
-            segments: Vec::new(),
-            errors: Vec::new(),
-            open: None,
-            parsed_until: 0,
-        }
-    }
-
     fn line_of(&self, offset: usize) -> usize {
         self.source[..offset].matches('\n').count() + 1
     }
@@ -207,32 +172,23 @@ impl<'a> Parser<'a> {
             return;
         }
         match begin.request() {
-            Ok(request) => {
-                let before = &self.source[self.parsed_until..begin.start];
-                self.segments.push(Segment::Text(before));
-                self.segments.push(Segment::Marked(Marked {
-                    line: self.line_of(begin.start),
-                    request,
-                    begin: begin.whole,
-                    end: comment.whole,
-                    line_break: self.line_break,
-                }));
-                self.parsed_until = comment.end();
-            }
+            Ok(request) => self.marked.push(Marked {
+                line: self.line_of(begin.start),
+                request,
+                content: begin.end()..comment.start,
+            }),
             Err(problem) => self.error(begin.start, problem),
         }
     }
 
-    fn finish(mut self) -> (Vec<Segment<'a>>, Vec<LineError>) {
+    fn finish(mut self) -> (Vec<Marked<'a>>, Vec<LineError>) {
         if let Some(open) = &self.open
             && !open.is_unclosed()
         {
             let marker = open.inside.to_owned();
             self.error(open.start, Problem::NoEnd { marker });
         }
-        self.segments
-            .push(Segment::Text(&self.source[self.parsed_until..]));
-        (self.segments, self.errors)
+        (self.marked, self.errors)
     }
 }
 

@@ -16,7 +16,8 @@
 //! and `telegraft report --write-up` prints the reason.
 //!
 //! A marker can end with ` from DIR`, the path of another result directory relative to the file. So
-//! one text can quote several results.
+//! one text can quote several results. A value's marker can also end with ` from experiment NAME`, one of
+//! the experiments on the command line.
 //!
 //! A marker must fit on one line. The marker of a value must not begin its line: Markdown treats a
 //! line that begins with `<!--` as HTML (CommonMark 0.31.2, section 4.6), and would ignore

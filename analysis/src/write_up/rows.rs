@@ -5,15 +5,23 @@ use crate::report::wording::precedence::Precedence;
 
 /// The keys of a table's rows.
 pub(super) struct RowKeys {
+    /// They have no checksums, so errors list these.
     pub(super) keys: Vec<String>,
+    /// As the table's CSV file has them.
+    stored_keys: Vec<String>,
     /// The rows of the main configurations, if the table is that of a built-in suite.
     main_rows: Option<Vec<usize>>,
 }
 
 impl RowKeys {
     pub(super) fn new(table: &Table, precedence: Precedence) -> Self {
+        let stored_keys: Vec<String> = table.rows.iter().map(|row| row_key(table, row)).collect();
         RowKeys {
-            keys: table.rows.iter().map(|row| row_key(table, row)).collect(),
+            keys: stored_keys
+                .iter()
+                .map(|key| without_checksums(key))
+                .collect(),
+            stored_keys,
             main_rows: (precedence != Precedence::None).then(|| table.preferred_rows.clone()),
         }
     }
@@ -41,8 +49,10 @@ impl RowKeys {
     }
 
     fn matching(&self, wanted: &str, matches: impl Fn(&str, &str) -> bool) -> Vec<usize> {
-        let fits = |index: &usize| matches(&normalized(&self.keys[*index]), wanted);
-        (0..self.keys.len()).filter(fits).collect()
+        let fits = |key: &str| matches(&normalized(key), wanted);
+        (0..self.keys.len())
+            .filter(|at| fits(&self.keys[*at]) || fits(&self.stored_keys[*at]))
+            .collect()
     }
 
     /// Returns the fewest cells that fit only this row; `None` if another row has the same key.
@@ -82,6 +92,15 @@ fn row_key(table: &Table, row: &[Cell]) -> String {
     let text = cells.take_while(|(column, _)| column.kind == ColumnKind::Text);
     let cells = text.map(|(_, cell)| cell.unmarked().shown().trim().to_owned());
     cells.collect::<Vec<String>>().join("/")
+}
+
+/// Returns `3 × kill leader` for `3 × kill leader (schedule 5d1c07a2)`.
+fn without_checksums(key: &str) -> String {
+    let schedule = key.split_once(" (schedule ");
+    match schedule.and_then(|(before, rest)| Some((before, rest.split_once(')')?.1))) {
+        Some((before, after)) => before.to_owned() + &without_checksums(after),
+        None => key.to_owned(),
+    }
 }
 
 /// Returns `key` with `x` instead of `×`, which is hard to type.

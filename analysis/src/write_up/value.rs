@@ -5,9 +5,10 @@
 
 use std::path::Path;
 
-use super::content::{Content, table, unknown_name};
+use super::content::{Content, find, table, unknown_name};
 use super::error::Problem;
 use super::file::relative;
+use super::markers::{EXPERIMENT, FROM};
 use super::marks;
 use super::rows::RowKeys;
 use super::warning::Concern;
@@ -76,21 +77,25 @@ impl<'r> Fits<'r> {
         let experiments = report.experiments.iter();
         let found = experiments.filter_map(|experiment| Fits::in_experiments(experiment, key).ok());
         let mut all: Vec<Fits<'r>> = found.flatten().collect();
-        match all.iter().map(|fits| fits.report.precedence).max() {
-            Some(highest) => all.retain(|fits| fits.report.precedence == highest),
-            None => all.push(Fits::new(report, key)?),
+        if all.is_empty() {
+            all.push(Fits::new(report, key)?);
+        } else if all.iter().any(Fits::has_main_row) {
+            all.retain(Fits::has_main_row);
         }
         Ok(all)
+    }
+
+    fn has_main_row(&self) -> bool {
+        let mut rows = self.rows.iter();
+        rows.any(|row| self.report.is_main_row(&self.table, *row))
     }
 
     fn new(report: &'r Quotable, key: Key<'_>) -> Result<Self, Problem> {
         let name = key.table;
         let table = table(&report.document, name)?.with_aliases();
-        let column = table.position(key.column).ok_or_else(|| {
-            let names = table.columns.iter().map(|column| column.key.to_string());
-            let item = format!("column of the table `{name}`");
-            unknown_name(&item, key.column, names.collect())
-        })?;
+        let columns = table.columns.iter().map(|column| &*column.key).zip(0..);
+        let item = format!("column of the table `{name}`");
+        let column = find(&item, key.column, columns)?;
         let keys = RowKeys::new(&table, report.precedence);
         let rows = keys.find(key.row);
         if rows.is_empty() {
@@ -106,12 +111,15 @@ impl<'r> Fits<'r> {
         })
     }
 
-    /// Returns ` from DIR` for each of the report's directories.
+    /// Returns the endings that lead a key to this report. An experiment's name, unlike its
+    /// directory, stays after another measurement.
     fn origins(&self, file: &Path) -> Vec<String> {
+        if let Some(name) = &self.report.name {
+            return vec![format!("{FROM}{EXPERIMENT}{name}")];
+        }
         let directories = self.report.directories.iter();
-        let paths = directories.map(|path| relative(file, path).unwrap_or_else(|_| path.clone()));
-        paths
-            .map(|path| format!(" from {}", path.display()))
+        directories
+            .map(|path| format!("{FROM}{}", relative(file, path).display()))
             .collect()
     }
 }

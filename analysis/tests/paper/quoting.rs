@@ -7,10 +7,12 @@ use std::path::PathBuf;
 use proptest::prelude::*;
 use proptest::sample::subsequence;
 use telegraft_analysis::report::{Arguments, draft};
-use telegraft_analysis::write_up::write_up;
+use telegraft_analysis::write_up::{Outcome, write_up};
+use telegraft_test_support::{ensure_column, set_cells};
 
 use super::experiments::{Edit, delays, plain, results, set_size, sizes};
 use super::revising::{Project, clients, crash, set_clients};
+use crate::query::{query, table};
 use crate::{committed, data};
 
 #[derive(Clone, Debug, PartialEq)]
@@ -193,7 +195,7 @@ fn two_runs_that_answer_the_questions_share_no_name() {
 }
 
 #[test]
-fn a_built_in_suite_keeps_its_names_beside_an_experiment() {
+fn a_built_in_suite_keeps_only_the_names_of_its_main_configurations() {
     let project = Project::new();
     sizes(project.root(), "sizes");
     let exam = committed("exam").display().to_string();
@@ -205,6 +207,126 @@ fn a_built_in_suite_keeps_its_names_beside_an_experiment() {
     assert_eq!(
         together[&format!("ExperimentSizes{THROUGHPUT}")],
         number("2750")
+    );
+    let tail = |system| format!("latency/write-heavy/send/telegraft {system}/p99_ms");
+    assert!(project.quote(&line, &tail("x3")).is_ok());
+
+    // Both also have one replica, and the exam must not take these names from the experiment.
+    for name in ["OneReplicaWriteHeavy", "OneReplicaWriteHeavyCpusAll"] {
+        let Macro::Error(names) = &together[&format!("{name}Throughput")] else {
+            panic!("{name}");
+        };
+        assert_eq!(together[&names[0]], number("8250"));
+        assert!(matches!(&names[1..], [own] if matches!(together[own], Macro::Value(_))));
+    }
+    for key in ["summary/write-heavy/1/ops_per_s", &tail("x1")] {
+        let error = project.quote(&line, key).unwrap_err();
+        assert!(error.contains("fits 2 values"), "{error}");
+    }
+}
+
+#[test]
+fn the_keys_of_the_readme_keep_their_values_beside_other_suites() {
+    let project = Project::new();
+    let paths = [committed("conditions"), committed("peers")];
+    let readme = project.root().join("README.md");
+    fs::write(&readme, include_str!("../../../README.md")).unwrap();
+    let (outcome, _) = write_up(&paths, &[], project.root(), &readme, true).unwrap();
+    assert_eq!(outcome, Outcome::Same);
+}
+
+#[test]
+fn the_advised_key_follows_its_experiment_into_a_new_directory() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    delays(project.root(), "delays");
+    let error = project.quote("sizes delays", THROUGHPUT_KEY).unwrap_err();
+    let key = error.split('`').nth(3).unwrap();
+    assert_eq!(project.quote("sizes delays", key).unwrap(), "2,750");
+    results(
+        project.root(),
+        "again",
+        &[|row| set_size(row, 1), |row| row.ok = 93],
+    );
+    for line in ["sizes=again delays", "sizes=again"] {
+        assert_eq!(project.quote(line, key).unwrap(), "273");
+    }
+    let error = project.quote("again delays", key).unwrap_err();
+    assert!(error.contains("no experiment `sizes`"), "{error}");
+}
+
+#[test]
+fn a_name_outside_ascii_is_transliterated() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    for (name, spelled) in [("Größe", "Grosse"), ("Замер", "Zamer"), ("?", "Unnamed")] {
+        let macros = project.macros(&format!("{name}=sizes"));
+        assert_eq!(
+            macros[&format!("Experiment{spelled}{THROUGHPUT}")],
+            number("2750")
+        );
+    }
+}
+
+#[test]
+fn the_advised_key_of_a_long_fault_schedule_has_no_checksum() {
+    let project = Project::new();
+    results(project.root(), "calm", &[|_| {}]);
+    let crashed: Edit = |row| {
+        row.failover_ms = Some(150.0);
+        row.ok = 93;
+    };
+    let suite = results(project.root(), "crashes", &[crashed]).join("suite.toml");
+    let kills =
+        [50, 100, 150].map(|ms| format!("{{ at = '{ms}ms', action = 'kill', to = 'leader' }}"));
+    let faults = format!("faults = [{}]", kills.join(", "));
+    fs::write(&suite, fs::read_to_string(&suite).unwrap() + &faults).unwrap();
+    let line = "x=calm,crashes";
+    let key = "throughput/write-heavy/send/pooled_per_s";
+    let error = project.quote(line, key).unwrap_err();
+    assert!(error.contains("fault 3 × kill leader/"), "{error}");
+    let [calm, crashes] = ["calm", "crashes"].map(|alone| project.quote(alone, key).unwrap());
+    assert_eq!(project.alternatives(line, key), [calm, crashes]);
+}
+
+#[test]
+fn each_step_of_a_sweep_has_its_ratio_to_the_first() {
+    let project = Project::new();
+    let edits: [Edit; 3] = [
+        |row| set_size(row, 1),
+        |row| set_size(row, 3),
+        |row| set_size(row, 5),
+    ];
+    results(project.root(), "sizes", &edits);
+    let macros = project.macros("sizes");
+    for (size, ratio) in [("Three", "0.333"), ("Five", "0.200")] {
+        let name = format!("OneReplicaWriteHeavyReplicas{size}InsteadOfOneThroughputRatio");
+        assert_eq!(macros[&name], number(ratio));
+    }
+}
+
+#[test]
+fn the_time_to_a_new_leader_and_the_operations_per_fsync_have_macros() {
+    let project = Project::new();
+    let runs = crash(project.root(), "crash", "write-heavy").join("runs.csv");
+    ensure_column(&runs, "new_leader_ms");
+    set_cells(&runs, "new_leader_ms", "120", |line, _| line > 1);
+    let macros = project.macros("crash");
+    assert_eq!(
+        macros["ThreeReplicasWriteHeavyNewLeaderTime"],
+        number("120")
+    );
+
+    let well = data("well");
+    let rows = table(&query(&well), "workload replicas", "", "fsyncs-per-op");
+    let row = rows
+        .iter()
+        .find(|row| row["workload"] == "write-heavy" && row["replicas"] == 3);
+    let fsyncs = row.unwrap()["fsyncs_per_op"].as_f64().unwrap();
+    let macros = project.macros(&well.display().to_string());
+    assert_eq!(
+        macros["ThreeReplicasWriteHeavyOpsPerFsync"],
+        number(&format!("{:.2}", 1.0 / fsyncs))
     );
 }
 

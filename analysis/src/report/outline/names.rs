@@ -213,12 +213,8 @@ impl Naming<'_> {
 
     fn name(&self, at: usize, chosen: &[(String, String)]) -> Name {
         let (id, mut readable) = chosen[at].clone();
-        if chosen
-            .iter()
-            .filter(|(_, other)| *other == readable)
-            .count()
-            > 1
-        {
+        let namesakes = chosen.iter().filter(|(_, other)| *other == readable);
+        if namesakes.count() > 1 {
             readable.clone_from(&id);
         }
         let is_inherited = |other: &String| {
@@ -252,15 +248,12 @@ pub(crate) fn directory_name(path: &Path) -> String {
         .into_owned()
 }
 
-/// Returns the slug of a name. A checksum stands for its letters outside ASCII.
+/// Returns the slug of a name, whose letters outside ASCII are transliterated.
 fn id(name: &str) -> String {
-    let slug = slug(name);
-    if name.is_ascii() && !slug.is_empty() {
-        return slug;
+    match slug(&deunicode::deunicode(name)) {
+        slug if slug.is_empty() => "unnamed".to_owned(),
+        slug => slug,
     }
-    let mut checksum = flate2::Crc::new();
-    checksum.update(name.as_bytes());
-    join_non_empty([slug, format!("{:08x}", checksum.sum())], "-")
 }
 
 /// Keeps the ASCII letters and digits of a text, in lower case, with hyphens between its words. Such

@@ -13,6 +13,7 @@ use crate::lists::{distinct, listed, present, text_if};
 use crate::report::outline::names::{Name, directory_name, macro_prefix};
 use crate::report::outline::{Outline, PartReport};
 use crate::report::query::command::shell_word;
+use crate::report::quotable;
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::summary::{self, Summary};
 
@@ -22,11 +23,9 @@ const MISSING_VERSIONS_SECTION: &str = "main.tex lacks the section \"Before and 
 const MISSING_EXPERIMENTS: &str = "main.tex lacks \\input{generated/experiments}, so the paper has no subsections on the experiments. \
     Add that line before the threats to validity.";
 
-/// Lists directories as the user gave them. The searches of one `find-max` count as one.
 fn paths(data: &Data, directories: &[usize]) -> String {
-    let sources = directories.iter().map(|at| &data.sources[*at]);
-    let paths = sources.map(|source| source.search_directory().unwrap_or(&source.path));
-    listed(distinct(paths).iter().map(|path| path.display()), "and")
+    let paths = quotable::paths(data, directories.iter().copied());
+    listed(paths.iter().map(|path| path.display()), "and")
 }
 
 /// Returns a line for each experiment, and one for the results beside them that answer the questions.
@@ -156,16 +155,12 @@ fn hidden_configurations(questions: &PartReport<'_>) -> Option<String> {
 /// Names the discussions that are missing, and the author's files that no experiment uses.
 pub(super) fn on_author_files(author: &AuthorFiles, names: &[Name]) -> Vec<String> {
     let mut notes = Vec::new();
-    let written: Vec<String> = author
-        .files
-        .iter()
-        .map(|(role, id)| role.file(id))
-        .collect();
     let generated = names
         .iter()
         .filter(|name| !author.has(Role::Subsection, &name.id));
-    let wanted = generated.flat_map(Name::discussions);
-    let missing = listed(wanted.filter(|file| !written.contains(file)), "and");
+    let wanted = generated.flat_map(|name| &name.discussed);
+    let missing = wanted.filter(|id| !author.has(Role::Discussion, id));
+    let missing = listed(missing.map(|id| Role::Discussion.file(id)), "and");
     if !missing.is_empty() {
         notes.push(format!(
             "Discuss each experiment in a file beside main.tex: {missing}."
@@ -187,18 +182,11 @@ pub(super) fn on_author_files(author: &AuthorFiles, names: &[Name]) -> Vec<Strin
             }
             continue;
         }
-        let claimants: Vec<&Name> = names
-            .iter()
-            .filter(|name| name.candidates.contains(id))
-            .collect();
-        notes.extend(
-            claimants
-                .iter()
-                .map(|name| how_to_move(author, *role, id, name)),
-        );
-        if claimants.is_empty() {
+        let claimants = names.iter().filter(|name| name.candidates.contains(id));
+        if claimants.clone().next().is_none() {
             unclaimed.push(file);
         }
+        notes.extend(claimants.map(|name| how_to_move(author, *role, id, name)));
     }
     if !unclaimed.is_empty() {
         notes.push(format!(

@@ -1,29 +1,35 @@
 //! Decides who keeps a macro or a write-up key that fits several values.
 //!
-//! ⚠ Such a name is an error, unless a built-in suite has it. The manual and users' texts quote
-//! these suites by short names, which no added experiment may take away.
+//! ⚠ Such a name is an error, unless it names a main configuration of a built-in suite. The manual and
+//! users' texts quote these by short names, which no added experiment may take away. The price is that
+//! adding such a suite takes these names from an experiment, so they must stay few.
 
 use telegraft_formats::settings::Setting;
 
-use super::context::Context;
+use super::context::{Context, MAIN_CLUSTER_SIZE};
+use super::varied::is_from_suite_with_main_config;
 use crate::groups::group::Group;
 
-/// The highest one keeps a name, if only one value has it.
+/// Against which other configurations one keeps its names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Precedence {
     #[default]
     None,
-    BuiltInSuite,
-    Exam,
+    /// Against those of its own directory. A built-in suite's names omit the suite's own settings.
+    WithinSuite,
+    /// Against all, except another main configuration.
+    Main,
 }
 
 impl Precedence {
     pub(crate) fn of_group(context: &Context<'_>, group: &Group<'_>) -> Precedence {
-        match suite_directory(context, group) {
-            None => Precedence::None,
-            Some(directory) if context.data.has_exam(directory) => Precedence::Exam,
-            Some(_) => Precedence::BuiltInSuite,
+        if is_from_suite_with_main_config(context.data, group)
+            && group.config().replicas == MAIN_CLUSTER_SIZE
+            && is_base_of_suite(context, group)
+        {
+            return Precedence::Main;
         }
+        suite_directory(context, group).map_or(Precedence::None, |_| Precedence::WithinSuite)
     }
 
     pub(crate) fn of_results(context: &Context<'_>) -> Precedence {
@@ -46,7 +52,7 @@ fn suite_directory(context: &Context<'_>, group: &Group<'_>) -> Option<usize> {
 
 /// Whether a built-in suite varies its other configurations of this workload and cluster around the
 /// group. Unlike [`Context::main_groups`], this does not depend on the order of the directories.
-pub(crate) fn is_main_of_suite(context: &Context<'_>, group: &Group<'_>) -> bool {
+pub(crate) fn is_base_of_suite(context: &Context<'_>, group: &Group<'_>) -> bool {
     let Some(directory) = suite_directory(context, group) else {
         return false;
     };

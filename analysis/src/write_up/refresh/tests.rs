@@ -65,14 +65,7 @@ fn refreshed(source: &str) -> Result<String, Vec<LineError>> {
         let plots = request.from.unwrap_or("plots");
         let mut link = |figure: &Figure| Ok(format!("{plots}/{}.svg", figure.name));
         let report = Quotable::new(document());
-        content(
-            &report,
-            request.kind,
-            request.name,
-            Path::new(""),
-            &mut link,
-        )
-        .map(|content| content.markdown)
+        content(&report, request, Path::new(""), &mut link).map(|content| content.markdown)
     })
 }
 
@@ -161,20 +154,20 @@ fn errors_name_the_line_and_the_known_names() {
         ),
         (
             "<!-- telegraft:findings results --><!-- /telegraft -->",
-            "1: there is no section with findings `results`; there are latency, threats",
+            "1: there is no section with findings `results`; there are latency; threats",
         ),
         (
             "<!-- telegraft:value latency/chat/etcd/p99_ms --><!-- /telegraft -->",
-            "1: there is no row of the table `latency` `chat/etcd`; there are chat/null, chat/telegraft ×3",
+            "1: there is no row of the table `latency` `chat/etcd`; there are chat/null; chat/telegraft ×3",
         ),
         (
             "<!-- telegraft:value latency/cha/p99_ms --><!-- /telegraft -->",
-            "1: there is no row of the table `latency` `cha`; there are chat/null, chat/telegraft ×3",
+            "1: there is no row of the table `latency` `cha`; there are chat/null; chat/telegraft ×3",
         ),
         (
             "<!-- telegraft:value latency/chat/p98_ms --><!-- /telegraft -->",
             "1: there is no column of the table `latency` `p98_ms`; \
-             there are workload, system, p99_ms, p99_95_ms, trials",
+             there are workload; system; p99_ms; p99_95_ms; trials",
         ),
         (
             "<!-- telegraft:value p99 --><!-- /telegraft -->",
@@ -234,8 +227,11 @@ fn a_warning_sign_in_a_label_is_part_of_the_key_and_no_mark() {
     let kind = crate::write_up::markers::MarkerKind::Value;
     let value = content(
         &report,
-        kind,
-        key,
+        Request {
+            kind,
+            name: key,
+            from: None,
+        },
         Path::new(""),
         &mut |_| Ok(String::new()),
     );

@@ -9,7 +9,7 @@
 //! | `names.rs` | the names of a configuration, which begin them |
 //! | `scope.rs` | the values that each macro fits |
 //! | `spelling.rs` | words and numbers as letters |
-//! | `preamble.tex` | the commands for the mark and for the error |
+//! | `preamble.tex` | the commands for the mark and for the errors |
 
 mod names;
 mod quantities;
@@ -42,7 +42,7 @@ pub(crate) struct Values<'a> {
     prefix: Option<String>,
     blocks: Vec<Block<'a>>,
     /// Only the macros with the prefix have these. The others cover all results.
-    totals: Vec<Block<'a>>,
+    totals: Option<[Block<'a>; 2]>,
     summary_rows: Vec<&'a RunLine>,
 }
 
@@ -50,17 +50,15 @@ impl<'a> Values<'a> {
     pub(crate) fn new(context: &Context<'a>, prefix: Option<String>, findings: &[Finding]) -> Self {
         Values {
             blocks: quantities::blocks(context, findings),
-            totals: match prefix {
-                Some(_) => quantities::totals(context).into(),
-                None => Vec::new(),
-            },
+            totals: prefix.as_ref().map(|_| quantities::totals(context)),
             summary_rows: quantities::summary_rows(context),
             prefix,
         }
     }
 
     fn scope(&self) -> Scope<'_> {
-        Scope::new(self.blocks.iter().chain(&self.totals).collect(), None)
+        let totals = self.totals.iter().flatten();
+        Scope::new(self.blocks.iter().chain(totals).collect(), None)
     }
 
     /// Returns LaTeX comments with the macro of each number that the findings state.
@@ -115,7 +113,7 @@ pub(crate) fn file(whole: &Context<'_>, experiments: &[Values<'_>]) -> String {
 
     let errors = text_if(
         !writer.errors.is_empty(),
-        "\n% These names fit several values, so LaTeX reports their use as an error.\n",
+        "\n% These names fit several values or lack a confidence interval, so LaTeX reports their use as an error.\n",
     );
     text_if(
         !writer.definitions.is_empty() || !writer.errors.is_empty(),
@@ -144,21 +142,25 @@ impl Writer {
             let mut definitions = String::new();
             for name in names {
                 let fits = scope.fits(&name);
-                // A built-in suite has the name, and its own block defines it.
+                // A built-in suite keeps the name, and its own block defines it.
                 if matches!(fits, [(other, _)] if *other != at) {
                     continue;
                 }
                 let name = format!("{prefix}{name}");
-                let mut known = fits.iter().copied();
-                let is_known = |id: &ValueId| scope.value(*id).cell != Cell::Unknown;
-                if self.names.contains(&name) || !known.any(|id| is_known(&id)) {
+                if self.names.contains(&name) {
                     continue;
                 }
-                if let [only] = fits {
+                let mut known = fits.to_vec();
+                known.retain(|id| scope.value(*id).cell != Cell::Unknown);
+                if known.is_empty() {
+                    if name.ends_with("Interval") {
+                        let _ = writeln!(self.errors, "\\TelegraftNoInterval{{\\{name}}}");
+                    }
+                } else if let [only] = fits {
                     definitions += &definition(&name, scope.value(*only));
                 } else {
-                    let known = fits.iter().copied().filter(is_known);
-                    self.errors += &error(&name, &known.filter_map(&best).collect::<Vec<_>>());
+                    let alternatives: Vec<String> = known.into_iter().filter_map(&best).collect();
+                    self.errors += &error(&name, &alternatives);
                 }
                 self.names.insert(name);
             }

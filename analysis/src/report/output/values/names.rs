@@ -13,7 +13,7 @@ use crate::groups::id;
 use crate::groups::settings::Aspect;
 use crate::lists::{grouped_by, text_if};
 use crate::report::wording::context::Context;
-use crate::report::wording::precedence::{Precedence, is_main_of_suite};
+use crate::report::wording::precedence::{Precedence, is_base_of_suite};
 
 /// The digits of the checksum that stands for a long schedule of faults, or for a replayed file.
 const CHECKSUM_DIGITS: usize = 8;
@@ -149,6 +149,8 @@ pub(super) struct Configuration<'a> {
     /// The cluster and the workload: `ThreeReplicasWriteHeavy`.
     pub(super) stem: String,
     pub(super) names: Vec<Name>,
+    /// The position of its first directory on the command line.
+    pub(super) directory: usize,
     properties: HashSet<Property>,
     row: Option<&'a RunLine>,
     /// The setting along which a curve runs.
@@ -190,7 +192,7 @@ impl Naming<'_> {
             name.precedence = precedence;
         }
         let mut shortest = Name::default();
-        if precedence != Precedence::None && is_main_of_suite(context, group) {
+        if is_base_of_suite(context, group) {
             shortest.precedence = precedence;
         }
         names.push(shortest);
@@ -203,6 +205,7 @@ impl Naming<'_> {
         Configuration {
             stem: cluster_name(row) + &camel_case(&row.workload),
             names,
+            directory: context.source(group).position,
             properties,
             row: Some(row),
             along,

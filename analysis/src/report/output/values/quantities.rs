@@ -1,6 +1,6 @@
 //! Chooses the values that get macros, and finds the reasons for their marks.
 
-use telegraft_formats::results::RunLine;
+use telegraft_formats::results::{Measurement, RunLine};
 use telegraft_formats::settings::Setting;
 
 use super::names::{Configuration, Naming, Varying, has_checksum, spelled};
@@ -25,6 +25,7 @@ use crate::report::sections::results::{floor, replicas, settings, stress};
 use crate::report::sections::summary;
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
+use crate::report::wording::outages::mean_of;
 use crate::report::wording::phrases::main_op;
 
 /// The metrics that have a ratio between any two configurations.
@@ -34,7 +35,7 @@ const COMPARED: [Metric; 3] = [Metric::AchievedPerS, Metric::P50, Metric::P99];
 pub(super) struct Value {
     /// Ends the names of its macros.
     pub(super) ending: String,
-    /// An unknown value gets no macro. It still makes a name ambiguous, so that no name passes to
+    /// An unknown value gets no macro, or an error if it is an interval. It still makes a name ambiguous, so that no name passes to
     /// another configuration if a measurement fails.
     pub(super) cell: Cell,
     /// Why the value has a mark.
@@ -135,12 +136,14 @@ pub(super) fn blocks<'a>(context: &Context<'a>, findings: &[Finding]) -> Vec<Blo
         let change = change_name(context, &pair.id, pair.group, pair.base);
         add(pair.base, table_ratios(&change, pair.group, pair.base));
     }
-    // After another measurement, a finding may quote another curve or metric.
+    // A text, or a finding after another measurement, may quote any step of a sweep.
     for varied in context.swept().filter(|_| context.is_sweep()) {
         for curve in context.curves(varied) {
-            let ends = [curve[0], curve[curve.len() - 1]];
-            for metric in distinct([curve[0].leading_metric()].into_iter().chain(COMPARED)) {
-                add(ends[0], step(context, varied.setting, ends, metric));
+            let first = curve[0];
+            for later in &curve[1..] {
+                for metric in distinct([first.leading_metric()].into_iter().chain(COMPARED)) {
+                    add(first, step(context, varied.setting, [first, later], metric));
+                }
             }
         }
     }
@@ -226,7 +229,20 @@ fn own_values(context: &Context<'_>, group: &Group<'_>) -> Vec<Value> {
         &share.unwrap_or(Cell::Unknown),
         &reasons(&sides, Metric::AchievedPerS),
     ));
+    values.extend([ops_per_fsync(group), new_leader_time(group)]);
     values
+}
+
+fn ops_per_fsync(group: &Group<'_>) -> Value {
+    let metric = Metric::FsyncsPerOp;
+    let fsyncs = group.pooled(main_op(group), metric).known();
+    let ops = Cell::number(fsyncs.map(|per_op| 1.0 / per_op.value));
+    Value::new("OpsPerFsync", &ops, &mark_reasons(group, metric))
+}
+
+fn new_leader_time(group: &Group<'_>) -> Value {
+    let time = Cell::number(mean_of(group, Measurement::NewLeaderMs));
+    Value::new("NewLeaderTime", &time, &mark_reasons(group, Metric::Outage))
 }
 
 /// Returns a metric, and its confidence interval if a finding may state that.

@@ -60,16 +60,22 @@ impl<'s> Scope<'s> {
                 }
             }
         }
-        let strongest = |claims: BTreeSet<(Precedence, ValueId)>| {
-            let highest = claims.last().map(|(precedence, _)| *precedence);
-            let claims = claims.into_iter();
-            let strongest = claims.filter(|(precedence, _)| Some(*precedence) == highest);
-            strongest.map(|(_, id)| id).collect()
-        };
         let names = claims.into_iter();
         names
-            .map(|(name, claims)| (name, strongest(claims)))
+            .map(|(name, claims)| (name, self.unbeaten(&claims)))
             .collect()
+    }
+
+    /// Returns the values whose claim on a macro no other claim beats.
+    fn unbeaten(&self, claims: &BTreeSet<(Precedence, ValueId)>) -> Vec<ValueId> {
+        let &(highest, strongest) = claims.last().expect("a macro comes from a claim");
+        let directory = |id: ValueId| self.blocks[id.0].configuration.directory;
+        let unbeaten = claims.iter().filter(|(precedence, id)| {
+            *precedence == highest
+                || highest == Precedence::WithinSuite && directory(*id) != directory(strongest)
+        });
+        let ids: BTreeSet<ValueId> = unbeaten.map(|(_, id)| *id).collect();
+        ids.into_iter().collect()
     }
 
     pub(super) fn ids(&self) -> impl Iterator<Item = ValueId> {
