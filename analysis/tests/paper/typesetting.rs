@@ -7,6 +7,8 @@ use telegraft_test_support::has_program;
 
 use super::experiments::{Edit, delays, labels, results, set_size, sizes};
 use super::revising::Project;
+use crate::committed;
+use crate::fixtures::steady_sweep;
 
 const PACKAGES: &str = "\\usepackage{array,booktabs,graphicx,rotating,siunitx}";
 
@@ -49,14 +51,93 @@ fn a_macro_that_fits_several_values_stops_latex_only_if_the_text_uses_it() {
     let text = "\\section{\\ThreeReplicasWriteHeavyThroughput}";
     let (is_compiled, log) = project.compile_text(preamble, text);
     assert!(!is_compiled && log.contains("fits several values"), "{log}");
-    let lines = log.lines().filter(|line| line.starts_with("(telegraft)"));
-    let words = lines.flat_map(|line| line.split([' ', '.']));
-    let listed: String = words
-        .filter(|word| word.starts_with("\\Experiment"))
+    assert!(!log.contains("package documentation"), "{log}");
+    // TeX breaks long lines, so each name has a whole one.
+    let listed: String = log
+        .lines()
+        .filter(|line| line.starts_with("\\Experiment"))
         .collect();
     assert_eq!(listed.matches("AddedRtt").count(), 2, "{log}");
     let (is_compiled, log) = project.compile_text(preamble, &listed);
     assert!(is_compiled, "{log}");
+}
+
+#[test]
+fn the_macro_of_a_missing_interval_says_how_many_trials_it_needs() {
+    if !has_program("pdflatex") {
+        return;
+    }
+    let project = Project::new();
+    steady_sweep(&project.root().join("short"), 2, &[Box::new(|_| {})]);
+    project.generate("short");
+    for (ending, is_known) in [("Throughput", true), ("Interval", false)] {
+        let text = format!("\\ThreeReplicasWriteHeavy{ending}");
+        let (is_compiled, log) = project.compile_text("\\input{generated/values}", &text);
+        assert_eq!(is_compiled, is_known, "{log}");
+        assert_eq!(log.contains("at least 3 valid trials"), !is_known, "{log}");
+    }
+}
+
+#[test]
+fn the_method_needs_no_missing_font() {
+    if !has_program("pdflatex") {
+        return;
+    }
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    let (files, _) = project.generate("sizes");
+    assert!(files["method.tex"].contains("timeout}"));
+    let (is_compiled, log) = project.compile_text("", "\\input{generated/method}");
+    assert!(
+        is_compiled && !log.contains("/cmtt/m/n' undefined"),
+        "{log}"
+    );
+}
+
+#[test]
+fn the_sentences_on_an_experiments_floats_share_a_paragraph() {
+    if !has_program("pdflatex") {
+        return;
+    }
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    project.generate("sizes");
+    // Each reference logs the number of its paragraph, and each float its kind.
+    let preamble = "\\input{generated/pieces}\\newcount\\paragraphs\\AtBeginDocument{\
+        \\def\\ref#1{\\typeout{>\\the\\paragraphs}}\\def\\caption#1{\\typeout{>float}}}";
+    let [figure, results, effects] = [
+        "figure-throughput-replicas",
+        "table-results",
+        "table-effects",
+    ]
+    .map(|piece| format!("\\ExperimentPiece{{generated/sizes/{piece}}} % label\n"));
+    let text = format!(
+        "\\everypar{{\\advance\\paragraphs1 }}{figure}% A comment.\n{results}My own text.\n\n{effects}"
+    );
+    let (is_compiled, log) = project.compile_text(preamble, &text);
+    assert!(is_compiled, "{log}");
+    let events: Vec<&str> = log
+        .lines()
+        .filter_map(|line| line.strip_prefix('>'))
+        .collect();
+    assert_eq!(events, ["1", "1", "float", "float", "3", "float"]);
+}
+
+#[test]
+fn no_sentence_on_a_float_has_the_id_of_a_run() {
+    let project = Project::new();
+    let (files, _) = project.generate(&committed("exam").display().to_string());
+    for file in ["consistency-figure.tex", "latency-figure.tex"] {
+        let (sentences, floats) = files[file].split_once("\n\n").unwrap();
+        assert!(
+            floats.contains(": telegraft-") && !sentences.contains("telegraft-"),
+            "{sentences}"
+        );
+        assert_eq!(
+            sentences.matches("\\ref{").count(),
+            floats.matches("\\label{").count()
+        );
+    }
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::generated::is_foreign;
+use super::generated::{entries, is_foreign};
 use super::latex::GENERATED;
 use crate::report::outline::names::{Name, Written, macro_prefix};
 
@@ -50,16 +50,13 @@ pub(super) struct AuthorFiles {
 
 impl AuthorFiles {
     pub(super) fn find(directory: &Path) -> AuthorFiles {
-        let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-        let mut names: Vec<String> = entries
-            .filter_map(|entry| entry.file_name().into_string().ok())
-            .collect();
-        names.sort();
+        let mut paths = entries(directory);
+        paths.sort();
         let mut files = Vec::new();
         for role in [Role::Subsection, Role::Discussion] {
-            let experiments = names
-                .iter()
-                .filter_map(|name| name.strip_prefix(role.prefix())?.strip_suffix(".tex"));
+            let names = paths.iter().filter_map(|path| path.file_name()?.to_str());
+            let experiments =
+                names.filter_map(|name| name.strip_prefix(role.prefix())?.strip_suffix(".tex"));
             files.extend(experiments.map(|experiment| (role, experiment.to_owned())));
         }
         AuthorFiles {
@@ -74,14 +71,9 @@ impl AuthorFiles {
 
     /// Whether a file has a label or a macro with the name of its experiment.
     pub(super) fn uses_own_name(&self, role: Role, experiment: &str) -> bool {
-        let text = self.text(role, experiment);
+        let text = read_text(&self.directory.join(role.file(experiment)));
         text.contains(&format!("-{experiment}}}"))
             || text.contains(&format!("\\{}", macro_prefix(experiment)))
-    }
-
-    fn text(&self, role: Role, experiment: &str) -> String {
-        let bytes = fs::read(self.directory.join(role.file(experiment))).unwrap_or_default();
-        String::from_utf8_lossy(&bytes).into_owned()
     }
 
     pub(super) fn written(&self) -> Written {
@@ -147,8 +139,7 @@ impl<'a> Manuscript<'a> {
         if Path::new(name).starts_with(GENERATED) || !path.is_file() {
             return;
         }
-        let bytes = fs::read(path).unwrap_or_default();
-        self.add_text(&String::from_utf8_lossy(&bytes));
+        self.add_text(&read_text(&path));
     }
 
     fn add_text(&mut self, text: &str) {
@@ -188,6 +179,10 @@ impl<'a> Manuscript<'a> {
         let beginning = format!("{GENERATED}/{beginning}");
         self.inputs.iter().any(|name| name.starts_with(&beginning))
     }
+}
+
+fn read_text(path: &Path) -> String {
+    String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned()
 }
 
 fn without_comment(line: &str) -> &str {

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::experiments::PartReport;
 use super::generated::GeneratedFile;
 use super::latex::{GENERATED, paragraph};
-use crate::lists::{capitalized, distinct, listed, uncapitalized};
+use crate::lists::{capitalized, distinct, join_non_empty, listed, uncapitalized};
 use crate::report::document::{Document, Figure, Table, Text};
 use crate::report::output::table::latex::{escape, macro_name};
 use crate::report::wording::cells::{count_equal_faults, numbered};
@@ -146,18 +146,14 @@ impl Floats {
 
     pub(super) fn figures_latex(&self) -> String {
         let figures = self.figures.iter();
-        figures
-            .map(|named| float(&named.name, &named.figure))
-            .collect()
+        after_sentences(figures.map(|named| Referenced::in_generated(&named.name, &named.figure)))
     }
 
     pub(super) fn tables_latex(&self) -> String {
         let tables = self.tables.iter();
-        let tables = tables.map(|table| table_float(table, table.title()));
+        let tables = tables.map(|table| Referenced::table(table, table.title()));
         let blank = self.blank_tables.iter();
-        tables
-            .chain(blank.map(|name| label_without_float(Kind::Table, name)))
-            .collect()
+        after_sentences(tables.chain(blank.map(|name| Referenced::omitted(Kind::Table, name))))
     }
 
     pub(super) fn pdfs(&self) -> impl Iterator<Item = GeneratedFile> {
@@ -213,56 +209,114 @@ pub(super) fn named(noun: &str, references: &[String]) -> Option<String> {
     }
 }
 
-/// Keeps the label of an omitted float, because an author's text may refer to it. It gets the
-/// number of the last float of its kind, and not that of the section.
-fn label_without_float(kind: Kind, name: &str) -> String {
-    format!(
-        "{{\\expandafter\\edef\\csname @currentlabel\\endcsname{{\\the{}}}\\label{{{}:{name}}}}}\n",
-        kind.counter(),
-        kind.prefix()
-    )
+/// A float with the sentence that refers to it. ⚠ Both belong into one file, so that an author who
+/// drops the float is left with no broken reference.
+struct Referenced {
+    sentence: String,
+    float: String,
 }
 
-/// Returns the sentence that refers to a float. ⚠ It belongs into the float's own file, so that an
-/// author who drops the float is left with no broken reference. It ends its paragraph, or LaTeX could
-/// put the float into the middle of the next sentence.
-fn reference(kind: Kind, name: &str, title: &str) -> String {
-    let subject = uncapitalized(title);
-    format!(
-        "{}~\\ref{{{}:{name}}} shows the {}.\n\n",
-        capitalized(kind.counter()),
-        kind.prefix(),
-        escape::escape(subject.trim_start_matches("the "))
-    )
-}
-
-/// Returns a table, after a sentence that says that it shows the `subject`.
-pub(super) fn table_float(table: &Table, subject: &str) -> String {
-    reference(Kind::Table, &table.name, subject) + &table.latex_on_wide_page()
-}
-
-/// Returns a figure whose label and file have the same name.
-pub(super) fn float(name: &str, figure: &Figure) -> String {
-    figure_float(name, &format!("{GENERATED}/{name}"), figure)
-}
-
-/// Returns a figure with the label `fig:NAME`, after a sentence that refers to it. The `path` of its plot has no extension.
-pub(super) fn figure_float(name: &str, path: &str, figure: &Figure) -> String {
-    if figure.is_blank() {
-        return label_without_float(Kind::Figure, name);
+impl Referenced {
+    fn new(kind: Kind, name: &str, subject: &str, float: String) -> Referenced {
+        let sentence = format!(
+            "{}~\\ref{{{}:{name}}} shows the {}.\n",
+            capitalized(kind.counter()),
+            kind.prefix(),
+            escape::escape(uncapitalized(subject).trim_start_matches("the "))
+        );
+        Referenced { sentence, float }
     }
-    // A stress run has three rows for each replica.
-    let width = if figure.name.starts_with("stress-") {
-        0.72
-    } else {
-        0.62
-    };
-    format!(
-        "{}\\begin{{figure}}[htbp]\n\\centering\n\
-         \\includegraphics[width={width}\\linewidth,height=0.58\\textheight,keepaspectratio]{{{path}.pdf}}\n\
-         \\caption{{{}. {}}}\n\\label{{fig:{name}}}\n\\end{{figure}}\n",
-        reference(Kind::Figure, name, &figure.title),
-        escape::escape(&figure.title),
-        escape::marked_up(figure.whole_caption().spans())
-    )
+
+    /// Keeps the label of an omitted float, because an author's text may refer to it. It gets the
+    /// number of the last float of its kind, and not that of the section.
+    fn omitted(kind: Kind, name: &str) -> Referenced {
+        Referenced {
+            sentence: String::new(),
+            float: format!(
+                "{{\\expandafter\\edef\\csname @currentlabel\\endcsname{{\\the{}}}\\label{{{}:{name}}}}}\n",
+                kind.counter(),
+                kind.prefix()
+            ),
+        }
+    }
+
+    fn table(table: &Table, subject: &str) -> Referenced {
+        Referenced::new(
+            Kind::Table,
+            &table.name,
+            subject,
+            table.latex_on_wide_page(),
+        )
+    }
+
+    /// Takes a figure whose label and file have the same name.
+    fn in_generated(name: &str, figure: &Figure) -> Referenced {
+        Referenced::figure(name, &format!("{GENERATED}/{name}"), figure)
+    }
+
+    fn figure(name: &str, path: &str, figure: &Figure) -> Referenced {
+        if figure.is_blank() {
+            return Referenced::omitted(Kind::Figure, name);
+        }
+        // A stress run has three rows for each replica.
+        let width = if is_stress(figure) { 0.72 } else { 0.62 };
+        let float = format!(
+            "\\begin{{figure}}[htbp]\n\\centering\n\
+             \\includegraphics[width={width}\\linewidth,height=0.58\\textheight,keepaspectratio]{{{path}.pdf}}\n\
+             \\caption{{{}. {}}}\n\\label{{fig:{name}}}\n\\end{{figure}}\n",
+            escape::escape(&figure.title),
+            escape::marked_up(figure.whole_caption().spans())
+        );
+        Referenced::new(Kind::Figure, name, &subject(path, figure), float)
+    }
+
+    /// Returns a file of its own. `\ExperimentPiece` holds the float back until the paragraph ends.
+    fn piece(self) -> String {
+        format!(
+            "{}\\providecommand{{\\ExperimentFloat}}[1]{{\\par#1}}\\ExperimentFloat{{%\n{}}}%\n",
+            self.sentence, self.float
+        )
+    }
+}
+
+fn is_stress(figure: &Figure) -> bool {
+    figure.name.starts_with("stress-")
+}
+
+/// Words a figure's title for a sentence. Only the caption has the id of a run.
+fn subject(path: &str, figure: &Figure) -> String {
+    let is_numbered = path.ends_with(|c: char| c.is_ascii_digit());
+    let which = if is_numbered { "another" } else { "one" };
+    match figure.title.split_once(": ") {
+        _ if is_stress(figure) => format!("course of {which} stress run"),
+        Some((topic, _)) if is_timeline(figure) => format!("{topic} in {which} run"),
+        _ => figure.title.replacen(": ", " for ", 1),
+    }
+}
+
+pub(super) fn is_timeline(figure: &Figure) -> bool {
+    figure.name.starts_with("timeline-")
+}
+
+/// Returns the sentences as one paragraph, and then the floats. LaTeX could put a float that stands
+/// within a paragraph into the middle of a sentence.
+fn after_sentences(all: impl IntoIterator<Item = Referenced>) -> String {
+    let parts = all.into_iter().map(|one| (one.sentence, one.float));
+    let (sentences, floats): (String, String) = parts.unzip();
+    join_non_empty([sentences, floats], "\n")
+}
+
+/// Returns a figure whose label and file have the same name, after its sentence.
+pub(super) fn float(name: &str, figure: &Figure) -> String {
+    after_sentences([Referenced::in_generated(name, figure)])
+}
+
+/// Returns the piece of a table, with a sentence that says that it shows the `subject`.
+pub(super) fn table_float(table: &Table, subject: &str) -> String {
+    Referenced::table(table, subject).piece()
+}
+
+/// Returns the piece of a figure with the label `fig:NAME`. The `path` of its plot has no extension.
+pub(super) fn figure_float(name: &str, path: &str, figure: &Figure) -> String {
+    Referenced::figure(name, path, figure).piece()
 }

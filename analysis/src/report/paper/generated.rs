@@ -75,7 +75,7 @@ fn remove_outdated(directory: &Path, current: &[PathBuf]) -> Result<(), Analysis
     Ok(())
 }
 
-fn entries(directory: &Path) -> Vec<PathBuf> {
+pub(super) fn entries(directory: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     entries.map(|entry| entry.path()).collect()
 }

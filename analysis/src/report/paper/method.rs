@@ -129,17 +129,15 @@ pub(super) fn method(
     let PartReport {
         context, document, ..
     } = presented;
-    let design = document
-        .sections
-        .iter()
-        .filter(|section| section.anchor == "design");
-    let paragraphs = design
-        .flat_map(|section| &section.blocks)
-        .filter_map(|block| match block {
-            Block::Paragraph(text) => Some(paragraph(text)),
-            _ => None,
-        });
-    let mut paragraphs: Vec<String> = paragraphs.collect();
+    let sections = document.sections.iter();
+    let mut paragraphs = Vec::new();
+    for section in sections.filter(|section| section.anchor == "design") {
+        for block in &section.blocks {
+            if let Block::Paragraph(text) = block {
+                paragraphs.push(paragraph(text));
+            }
+        }
+    }
     if let Some(overview) = paragraphs.first_mut() {
         *overview = format!("The experiments consist of {}\n", overview.trim_end());
         if let Some(seconds) = workloads::warmup_s(&context.all()) {

@@ -6,6 +6,7 @@ use crate::groups::metric::Metric;
 use crate::lists::present;
 use crate::report::document::{Block, Figure, Table, TableId};
 use crate::report::outline::names::slug;
+pub(super) use crate::report::paper::floats::is_timeline;
 use crate::report::paper::floats::{Floats, Kind, NamedFigure, numbered_figures};
 use crate::report::paper::questions;
 use crate::report::sections::results::{faults, sweep};
@@ -39,14 +40,6 @@ pub(super) struct Piece {
 }
 
 impl Piece {
-    fn new(stem: String, float: Float) -> Piece {
-        Piece {
-            stem,
-            float,
-            is_optional: true,
-        }
-    }
-
     pub(super) fn kind(&self) -> Kind {
         match self.float {
             Float::Figure(_) => Kind::Figure,
@@ -88,54 +81,48 @@ impl Pieces {
         let mut lead = Floats::new(lead_figures(report), lead_tables(report));
         lead.match_report(report);
         let sections = questions::on_measurements(report, true);
-        let mut pieces = Pieces::default();
         let mut optional = Floats::default();
-        for named in lead.figures {
-            pieces.figure(named.figure).is_optional = false;
-        }
-        for figure in figures_of_further_settings(report) {
-            pieces.figure(figure).is_optional = false;
-        }
-        for table in sections.iter().flat_map(|section| &section.floats.tables) {
-            if let Some(table) = beside_results(table.clone(), report) {
+        for section in sections {
+            optional.figures.extend(section.floats.figures);
+            let tables = section.floats.tables.into_iter();
+            for table in tables.filter_map(|table| beside_results(table, report)) {
                 optional.add_table(table);
             }
         }
-        for named in sections
-            .into_iter()
-            .flat_map(|section| section.floats.figures)
-        {
-            pieces.figure(named.figure);
+        let mut pieces = Pieces::default();
+        let figures = lead.figures.into_iter().map(|named| named.figure);
+        for figure in figures.chain(figures_of_further_settings(report)) {
+            pieces.add_figure(figure, false);
         }
-        if let Some(figure) = leading_figure(report) {
-            pieces.figure(figure);
+        let figures = optional.figures.into_iter().map(|named| named.figure);
+        for figure in figures.chain(leading_figure(report)) {
+            pieces.add_figure(figure, true);
         }
-        for table in lead.tables {
-            pieces.table(table).is_optional = false;
-        }
-        for table in optional.tables {
-            pieces.table(table);
+        for (tables, is_optional) in [(lead.tables, false), (optional.tables, true)] {
+            for table in tables {
+                pieces.add_table(table, is_optional);
+            }
         }
         pieces
     }
 
-    /// Returns the piece of a table's name, and adds it if it is new.
-    fn table(&mut self, table: Table) -> &mut Piece {
-        let is_same = |piece: &Piece| piece.kind() == Kind::Table && piece.stem == table.name;
-        if let Some(at) = self.all.iter().position(is_same) {
-            return &mut self.all[at];
+    /// Adds a table, unless a piece has one of its name.
+    fn add_table(&mut self, table: Table, is_optional: bool) {
+        let mut tables = self.all.iter().filter_map(Piece::table);
+        if tables.all(|other| other.name != table.name) {
+            self.all.push(Piece {
+                stem: table.name.clone(),
+                float: Float::Table(Box::new(table)),
+                is_optional,
+            });
         }
-        let stem = table.name.clone();
-        self.all
-            .push(Piece::new(stem, Float::Table(Box::new(table))));
-        self.all.last_mut().expect("a piece was just added")
     }
 
-    /// Returns the piece of a plot, and adds it if it is new.
-    fn figure(&mut self, figure: Figure) -> &mut Piece {
-        let is_same = |piece: &Piece| piece.figure().is_some_and(|own| own.name == figure.name);
-        if let Some(at) = self.all.iter().position(is_same) {
-            return &mut self.all[at];
+    /// Adds a plot, unless a piece has it.
+    fn add_figure(&mut self, figure: Figure, is_optional: bool) {
+        let mut figures = self.all.iter().filter_map(Piece::figure);
+        if figures.any(|other| other.name == figure.name) {
+            return;
         }
         // The report names a timeline after its run, which changes with each measurement.
         let stem = if is_timeline(&figure) {
@@ -147,19 +134,17 @@ impl Pieces {
             .map(|nth| numbered(&stem, nth))
             .find(|stem| self.all.iter().all(|piece| piece.stem != *stem))
             .expect("only finitely many stems are taken");
-        self.all
-            .push(Piece::new(stem, Float::Figure(Box::new(figure))));
-        self.all.last_mut().expect("a piece was just added")
+        self.all.push(Piece {
+            stem,
+            float: Float::Figure(Box::new(figure)),
+            is_optional,
+        });
     }
 
     /// Returns the pieces that a new paper shows.
     pub(super) fn lead(&self) -> impl Iterator<Item = &Piece> {
         self.all.iter().filter(|piece| !piece.is_optional)
     }
-}
-
-pub(super) fn is_timeline(figure: &Figure) -> bool {
-    figure.name.starts_with("timeline-")
 }
 
 /// Returns the timelines of the configurations with faults, and the report's other lead plots.

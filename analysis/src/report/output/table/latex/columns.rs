@@ -57,11 +57,7 @@ impl LatexColumn {
     pub(super) fn new(table: &Table, at: usize) -> LatexColumn {
         let column = &table.columns[at];
         let cells: Vec<&Cell> = table.rows.iter().map(|row| &row[at]).collect();
-        let format = if column.kind == ColumnKind::Number {
-            table_format(&cells)
-        } else {
-            None
-        };
+        let format = table_format(&cells).filter(|_| column.kind == ColumnKind::Number);
         let align = match (&format, column.kind) {
             (Some(format), _) => Align::Point(format.pattern.clone()),
             // This keeps an interval closer to its own number than to the number in the next
@@ -246,11 +242,7 @@ fn table_format(cells: &[&Cell]) -> Option<NumberFormat> {
 /// Returns the digits of a number if a column can be aligned by them.
 fn digits(number: Number) -> Option<String> {
     let digits = number.digits();
-    if number.value.is_finite() && digits.len() <= MAX_DIGITS {
-        Some(digits)
-    } else {
-        None
-    }
+    (number.value.is_finite() && digits.len() <= MAX_DIGITS).then_some(digits)
 }
 
 /// Returns a number in LaTeX.

@@ -31,7 +31,7 @@ const ACCENTS: [(&str, &str, &str); 8] = [
 pub(in crate::report) fn marked_up(spans: &[Span]) -> String {
     let span = |span: &Span| match span {
         Span::Plain(text) => escape(&with_tied_units(text)),
-        Span::Code(text) => format!("\\texttt{{{}}}", escape_code(text)),
+        Span::Code(text) => format!("\\texttt{{{}}}", escape_with_breaks(text, true)),
         Span::Emphasis(text) => format!("\\emph{{{}}}", escape(text)),
         Span::Table(id) => escape(id.title()),
     };
@@ -56,11 +56,7 @@ pub(in crate::report) fn escape(text: &str) -> String {
     escape_with_breaks(text, false)
 }
 
-/// Escapes text for a typewriter font, in which hyphens do not allow a line break.
-fn escape_code(text: &str) -> String {
-    escape_with_breaks(text, true)
-}
-
+/// Code gets a typewriter font, in which hyphens do not allow a line break.
 fn escape_with_breaks(text: &str, is_code: bool) -> String {
     let text = one_line(text);
     let mut latex = String::new();
@@ -84,6 +80,10 @@ fn escape_with_breaks(text: &str, is_code: bool) -> String {
                 latex.push_str("$\\dagger$\\,");
                 chars.next();
                 continue;
+            }
+            // In OT1, the commands for these take a math font, which has no typewriter shape.
+            ('<' | '>' | '|' | '\\' | '{' | '}', _) if is_code => {
+                let _ = write!(latex, "{{\\char{}}}", u32::from(c));
             }
             _ => push_escaped(&mut latex, c),
         }
@@ -109,11 +109,19 @@ fn escape_with_breaks(text: &str, is_code: bool) -> String {
     latex
 }
 
+/// Appends a character. A letter that may lack a glyph is transliterated, as in plots, and any other
+/// such character becomes its code point.
 fn push_escaped(latex: &mut String, c: char) {
-    match command(c) {
-        Some(command) => latex.push_str(command),
-        None if c.is_ascii() => latex.push(c),
-        None => push_other(latex, c),
+    if let Some(command) = command(c) {
+        latex.push_str(command);
+    } else if c.is_ascii() {
+        latex.push(c);
+    } else if let Some(accented) = accented(c) {
+        latex.push_str(&accented);
+    } else if let Some(similar) = deunicode::deunicode_char(c).filter(|_| c.is_alphabetic()) {
+        latex.push_str(&escape(similar));
+    } else {
+        let _ = write!(latex, "{{[}}U+{:04X}{{]}}", u32::from(c));
     }
 }
 
@@ -200,19 +208,6 @@ fn accented(c: char) -> Option<String> {
             letter => format!("{accent}{{{letter}}}"),
         })
     })
-}
-
-/// Appends an accented letter. A letter that may lack a glyph is transliterated, as in plots, and
-/// any other character becomes its code point.
-fn push_other(latex: &mut String, c: char) {
-    let similar = deunicode::deunicode_char(c).filter(|_| c.is_alphabetic());
-    match (accented(c), similar) {
-        (Some(accented), _) => latex.push_str(&accented),
-        (None, Some(similar)) => latex.push_str(&escape(similar)),
-        (None, None) => {
-            let _ = write!(latex, "{{[}}U+{:04X}{{]}}", u32::from(c));
-        }
-    }
 }
 
 /// Whether [`escape`] replaces the character by similar letters or by its code point.

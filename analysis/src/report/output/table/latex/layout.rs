@@ -96,6 +96,10 @@ impl Space {
         LINE_WIDTHS[self as usize]
     }
 
+    pub(super) fn may_be_rotated(self) -> bool {
+        matches!(self, Space::WidePage | Space::Rotated)
+    }
+
     /// The line width of the next wider space, if there is one.
     fn next_line_width(self) -> Option<f64> {
         LINE_WIDTHS.get(self as usize + 1).copied()

@@ -18,6 +18,7 @@ mod width;
 use std::fmt::Write as _;
 use std::ops::Range;
 
+use crate::lists::capitalized;
 use crate::report::document::{Cell, Table, Text};
 use columns::{Align, LatexColumn};
 use layout::{FontSize, Layout, Space};
@@ -40,12 +41,6 @@ struct Typeset {
     source: String,
 }
 
-impl Typeset {
-    fn may_be_rotated(&self) -> bool {
-        matches!(self.space, Space::WidePage | Space::Rotated)
-    }
-}
-
 impl Table {
     /// Returns the table as one or several floats, with caption, notes and the label `tab:NAME`. A
     /// summary loses columns until it fits a column of the page.
@@ -56,7 +51,7 @@ impl Table {
             .map(|table| table.typeset(Space::Column));
         let fitting = shorter.find(|typeset| typeset.space == Space::Column);
         let typeset = fitting.unwrap_or_else(|| self.typeset(Space::Column));
-        if typeset.may_be_rotated()
+        if typeset.space.may_be_rotated()
             && let Some(transposed) = self.transposed()
         {
             return transposed.typeset(Space::Column).source;
@@ -67,7 +62,7 @@ impl Table {
     /// Like [`Table::latex`], but keeps all columns, and is never transposed.
     pub(crate) fn latex_as_arranged(&self) -> String {
         let typeset = self.typeset(Space::Column);
-        if typeset.may_be_rotated() {
+        if typeset.space.may_be_rotated() {
             return self.stacked().typeset(Space::Column).source;
         }
         typeset.source
@@ -166,12 +161,7 @@ impl Table {
 
 /// Returns the prefix of a table's macros: `LatencyTypical` for `latency-typical`.
 pub(in crate::report) fn macro_name(table: &str) -> String {
-    let mut name = String::new();
-    for word in table.split('-') {
-        let (first, rest) = word.split_at(word.len().min(1));
-        name += &first.to_ascii_uppercase();
-        name += rest;
-    }
+    let name: String = table.split('-').map(capitalized).collect();
     name.chars().map(digit_as_letter).collect()
 }
 
@@ -255,7 +245,7 @@ impl TableWriter<'_> {
         if self.layout.scaled {
             packages.push("graphicx");
         }
-        if matches!(self.layout.space, Space::WidePage | Space::Rotated) {
+        if self.layout.space.may_be_rotated() {
             packages.push("rotating");
         }
         packages.push("siunitx");
