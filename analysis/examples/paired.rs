@@ -9,13 +9,16 @@
 use std::io::{self, BufRead as _, Write as _};
 
 use serde_json::json;
-use telegraft_analysis::stats::paired;
+use telegraft_analysis::stats::Sample;
 
 fn main() -> io::Result<()> {
     let mut out = io::stdout().lock();
     for line in io::stdin().lock().lines() {
         let pairs: Vec<(f64, f64)> = serde_json::from_str(&line?)?;
-        let answer = paired(&pairs).map(|found| json!({"ratio": found.ratio, "p": found.p}));
+        let (of, to): (Vec<f64>, Vec<f64>) = pairs.into_iter().unzip();
+        let samples = Sample::geometric_mean(&of).zip(Sample::geometric_mean(&to));
+        let ratio = samples.map(|(of, to)| of.divided_by(&to, true));
+        let answer = ratio.map(|ratio| json!({"ratio": ratio.estimate(1.0), "p": ratio.p()}));
         writeln!(out, "{}", json!(answer))?;
     }
     Ok(())

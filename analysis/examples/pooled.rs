@@ -9,17 +9,21 @@
 use std::io::{self, BufRead as _, Write as _};
 
 use serde_json::json;
-use telegraft_analysis::stats::{Paired, paired_rate_ratio, rate, rate_ratio};
+use telegraft_analysis::stats::{Sample, rate};
 
 fn main() -> io::Result<()> {
     let mut out = io::stdout().lock();
-    let shown = |found: Paired| json!({"ratio": found.ratio, "p": found.p});
+
     for line in io::stdin().lock().lines() {
         let [of, to]: [Vec<(f64, f64)>; 2] = serde_json::from_str(&line?)?;
+        let ratio = |is_paired| {
+            let ratio = Sample::rate(&of)?.divided_by(&Sample::rate(&to)?, is_paired);
+            Some(json!({"ratio": ratio.estimate(1.0), "p": ratio.p()}))
+        };
         let answer = json!({
             "rate": rate(&of),
-            "independent": rate_ratio(&of, &to).map(shown),
-            "paired": paired_rate_ratio(&of, &to).map(shown),
+            "independent": ratio(false),
+            "paired": (of.len() == to.len()).then(|| ratio(true)),
         });
         writeln!(out, "{answer}")?;
     }

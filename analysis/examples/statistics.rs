@@ -12,7 +12,7 @@ use std::process::ExitCode;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
-use telegraft_analysis::stats::{Estimate, ratio, student, typical, welch};
+use telegraft_analysis::stats::{Estimate, LogMean, Sample, student, typical};
 use telegraft_formats::results::{LatencyUs, add, latency_histogram};
 
 #[derive(Deserialize)]
@@ -57,16 +57,20 @@ fn answer_all() -> io::Result<()> {
 /// Returns `null` if there is no result.
 fn answer(question: Question) -> Value {
     match question {
-        Question::Welch { a, b } => match welch(&a, &b) {
-            Some(found) => json!({"t": found.t, "df": found.df, "p": found.p}),
+        Question::Welch { a, b } => match ratio(&a, &b) {
+            Some(found) => json!({"t": found.log.t(), "df": found.log.df, "p": found.p()}),
             None => Value::Null,
         },
         Question::Typical(trials) => estimate(typical(&trials)),
-        Question::Ratio { of, to } => estimate(ratio(&of, &to)),
+        Question::Ratio { of, to } => estimate(ratio(&of, &to).map(|found| found.estimate(1.0))),
         Question::TwoSided { t, df } => json!(student::two_sided(t, df)),
         Question::Quantile { p, df } => json!(student::quantile(p, df)),
         Question::Percentiles { parts, per_mille } => percentiles(&parts, &per_mille),
     }
+}
+
+fn ratio(of: &[f64], to: &[f64]) -> Option<LogMean> {
+    Some(Sample::geometric_mean(of)?.divided_by(&Sample::geometric_mean(to)?, false))
 }
 
 fn estimate(found: Option<Estimate>) -> Value {

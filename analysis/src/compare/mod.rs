@@ -8,6 +8,7 @@
 //! | `pairs.rs`, `by_setting.rs` | which configurations are compared |
 //! | `rows.rs`, `stalls.rs` | the ratios with their intervals, and how many trials stalled |
 //! | `fault_times.rs` | the write outage, the catch-up time and the join time |
+//! | `absolute_change.rs` | the difference of two means, for stalls and for times without a ratio |
 //! | `comparison.rs` | the result of a comparison |
 //! | `trend.rs`, `trend_rows.rs` | three or more sides |
 //! | `regressions.rs`, `judgement.rs` | changes for the worse beyond a limit |
@@ -20,6 +21,7 @@
 //! (`crate::groups::pairing`). Other comparisons have no paired trials, so they use Welch's
 //! interval. The printed interval decides whether a difference is reported.
 
+mod absolute_change;
 mod by_setting;
 mod comparison;
 mod control;

@@ -126,7 +126,7 @@ impl Comparison {
             }
         }
         for (index, stalls) in stalls.iter().enumerate() {
-            let is_worse = stalls.difference.verdict() == Verdict::Slower
+            let is_worse = stalls.change.verdict() == Some(Verdict::Slower)
                 && stalls.stall_rate_increase().value > limit;
             if is_worse && speed_ratio < 1.0 {
                 ambiguous_rows += 1;

@@ -2,7 +2,7 @@
 
 use strum::VariantArray;
 
-use super::fault_times::AbsoluteChange;
+use super::absolute_change::AbsoluteChange;
 use super::pairs::{self, Pair, PairKind, Selection, SideWording};
 use super::trial::{Limits, Statistic, Trial, TrialValue, is_beside_load};
 use crate::groups::metric::PooledValue;

@@ -13,7 +13,7 @@ use super::trial::{Statistic, Trial, TrialValue};
 use super::{Judgement, Setting};
 use crate::input::data::Data;
 use crate::stats::simulation_tests::Random;
-use crate::stats::{self, NOISE};
+use crate::stats::{NOISE, Sample};
 
 const SEED: u64 = 20_260_302;
 
@@ -74,8 +74,8 @@ fn is_precise(sides: &[Vec<Trial>; 2]) -> bool {
     };
     let [first, second] = sides
         .each_ref()
-        .map(|side| side.iter().map(rate).collect::<Vec<_>>());
-    let ratio = stats::paired_rate_ratio(&second, &first).unwrap().ratio;
+        .map(|side| Sample::rate(&side.iter().map(rate).collect::<Vec<_>>()).unwrap());
+    let ratio = second.divided_by(&first, true).estimate(1.0);
     ratio.interval.unwrap().high / ratio.value <= 1.05
 }
 

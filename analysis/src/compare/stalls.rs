@@ -4,11 +4,11 @@
 //! interval until it shows no loss. So stalls are counted: a trial scores 1 if it stalled and 0 if
 //! not, and the difference of the shares gets Student's interval.
 
+use super::absolute_change::AbsoluteChange;
 use super::pairs::{Pair, PairKind, Selection};
 use super::rows::{Correction, in_ratio_order};
 use super::trial::{Trial, TrialValue};
-use crate::groups::metric::Metric;
-use crate::groups::pairing::{Difference, SharedTrials};
+use crate::groups::pairing::SharedTrials;
 use crate::stats::Estimate;
 
 /// How many trials of a configuration stalled on each side. It exists only if at least one did.
@@ -17,10 +17,8 @@ pub(super) struct Stalls {
     /// The index of the configuration's pair in the comparison.
     pub(super) pair: usize,
     pub(super) sides: [StallCount; 2],
-    /// The significance test. It compares mean logarithms, so a stalled trial enters as 1/e
-    /// (logarithm −1) and any other as 1 (logarithm 0). [`Stalls::stall_rate_increase`] converts
-    /// back to fractions of the trials.
-    pub(super) difference: Difference,
+    /// The change in the share of trials that stalled.
+    pub(super) change: AbsoluteChange,
 }
 
 /// How many of the compared trials of one side stalled.
@@ -56,14 +54,9 @@ impl Stalls {
         tests: usize,
     ) -> Option<Stalls> {
         let stall_us = pair.stall_us();
-        let no_stall = TrialValue::Known(1.0);
         let score = |trial: &Trial| {
-            let log_score: f64 = if trial.waits?.has_stall(stall_us) {
-                -1.0
-            } else {
-                0.0
-            };
-            Some((trial.round(), TrialValue::Known(log_score.exp())))
+            let score = f64::from(trial.waits?.has_stall(stall_us));
+            Some((trial.round(), TrialValue::Known(score)))
         };
         let sides = pair
             .trials(selection)
@@ -71,16 +64,20 @@ impl Stalls {
         let values = in_ratio_order(sides.each_ref().map(Vec::as_slice), pair.may_be_interleaved);
         let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
         let counts = |side: &[&TrialValue]| StallCount {
-            stalled: side.iter().filter(|value| ***value != no_stall).count(),
+            stalled: side
+                .iter()
+                .filter(|value| value.known() == Some(1.0))
+                .count(),
             trials: side.len(),
         };
+        // The noise is a share of all trials, and not of those that stalled.
+        let mut change = AbsoluteChange::new(&shared, [false; 2], noise, 0.0)?;
+        change.tests = tests as f64;
         let stalls = Stalls {
             pair: index,
             // `shared` is in ratio order, with the second side first.
             sides: [1, 0].map(|side| counts(&shared.sides[side])),
-            difference: shared
-                .difference(None, Metric::OkPerS, noise)?
-                .corrected_for(tests),
+            change,
         };
         if stalls.sides.iter().all(|side| side.stalled == 0) {
             return None;
@@ -90,7 +87,6 @@ impl Stalls {
 
     /// Returns the share of trials that stalled on the second side, minus that on the first.
     pub(super) fn stall_rate_increase(&self) -> Estimate {
-        let share = |ratio: f64| (0.0 - ratio.ln()).clamp(-1.0, 1.0);
-        self.difference.ratio.converted(share)
+        self.change.rise().converted(|share| share.clamp(-1.0, 1.0))
     }
 }

@@ -93,28 +93,15 @@ pub fn typical(trials: &[f64]) -> Option<Estimate> {
     Some(Sample::geometric_mean(trials)?.estimate())
 }
 
-/// Returns the ratio of the geometric means of `numerator` and `denominator`, with Welch's
-/// confidence interval for the difference of the logarithms' means (degrees of freedom by
-/// Satterthwaite, as in [`super::welch`]).
-///
-/// Returns `None` if a sample is empty, or has a trial that is not a positive finite number. There
-/// is an interval if both samples have [`MIN_TRIALS`]; it has no width if neither sample varies.
-///
-/// Source: Jain 1991, §13.4.2, applied to logarithms.
-pub fn ratio(numerator: &[f64], denominator: &[f64]) -> Option<Estimate> {
-    let numerator = Sample::geometric_mean(numerator)?;
-    let denominator = Sample::geometric_mean(denominator)?;
-    Some(
-        numerator
-            .mean()
-            .divided_by(denominator.mean())
-            .estimate(1.0),
-    )
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn ratio(numerator: &[f64], denominator: &[f64]) -> Option<Estimate> {
+        let numerator = Sample::geometric_mean(numerator)?;
+        let denominator = Sample::geometric_mean(denominator)?;
+        Some(numerator.divided_by(&denominator, false).estimate(1.0))
+    }
 
     #[test]
     fn a_huge_upper_bound_is_capped_only_if_the_interval_includes_1() {

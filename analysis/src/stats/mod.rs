@@ -4,22 +4,14 @@
 //! because they share a cluster, its elections and its disk. No estimate rejects a trial as an
 //! outlier.
 //!
-//! Reports and comparisons pool their trials:
-//!
 //! - [`rate`]: all operations divided by all seconds, with a 95 % confidence interval;
-//! - [`rate_ratio`], [`paired_rate_ratio`]: the quotient of two such rates, and a test for a
-//!   difference;
+//! - [`typical`]: the geometric mean, for numbers that cannot be added up, such as percentiles;
+//! - [`Sample::divided_by`]: the ratio of two such values, and the test for a difference;
 //! - [`judge`]: the verdict that readers see.
 //!
-//! Every interval is Student's, on one number for each trial (`sample.rs`, `log_mean.rs`). A
-//! comparison of many rows widens its intervals by Bonferroni's rule.
-//!
-//! Numbers that cannot be added up, such as the percentiles of trials, get tests on their
-//! logarithms:
-//!
-//! - [`typical`]: the geometric mean over trials, with its interval;
-//! - [`ratio`], [`welch`]: the ratio of two such means, and the test for a difference;
-//! - [`paired()`]: both for trials that were measured in pairs.
+//! Every interval is Student's, on one number for each trial ([`Mean`]). For rates, percentiles and
+//! ratios, that number is on a logarithmic scale ([`LogMean`]). A comparison of many rows widens
+//! its intervals by Bonferroni's rule.
 //!
 //! [`student`] computes Student's distribution.
 //!
@@ -29,10 +21,10 @@
 
 mod estimate;
 mod log_mean;
-mod paired;
+mod mean;
 mod responses;
 mod sample;
-mod significance;
+
 mod verdict;
 
 pub mod student;
@@ -40,13 +32,12 @@ pub mod student;
 #[cfg(test)]
 pub(crate) mod simulation_tests;
 
-pub use estimate::{CONFIDENCE, Estimate, Interval, MIN_TRIALS, ratio, typical};
-pub(crate) use log_mean::{LogMean, confidence};
-pub use paired::{Paired, paired};
+pub use estimate::{CONFIDENCE, Estimate, Interval, MIN_TRIALS, typical};
+pub use log_mean::LogMean;
+pub use mean::Mean;
+pub(crate) use mean::confidence;
 pub(crate) use responses::Responses;
-pub(crate) use sample::Sample;
-pub use sample::{paired_rate_ratio, rate, rate_ratio};
-pub use significance::{Welch, welch};
+pub use sample::{Sample, rate};
 pub use verdict::{ALPHA, Better, NOISE, Verdict, judge};
 
 /// Simes' global test (Biometrika 73, 1986): whether any of `tests` tests is significant, given

@@ -2,7 +2,6 @@
 
 use super::estimate::Estimate;
 use super::log_mean::LogMean;
-use super::paired::Paired;
 
 /// A positive value that is estimated from several trials.
 ///
@@ -10,7 +9,7 @@ use super::paired::Paired;
 /// *influence*. So rates, percentiles and their ratios all get their intervals from Student's t on
 /// influences. This is the delta method (Cochran, Sampling Techniques, 1977, §6.4).
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Sample {
+pub struct Sample {
     value: f64,
     /// One influence for each trial. They add up to 0.
     influences: Vec<f64>,
@@ -19,7 +18,7 @@ pub(crate) struct Sample {
 impl Sample {
     /// Divides the sum of the trials' amounts by the sum of their seconds. Returns `None` unless
     /// all are finite and not negative, and both sums are positive.
-    pub(crate) fn rate(trials: &[(f64, f64)]) -> Option<Sample> {
+    pub fn rate(trials: &[(f64, f64)]) -> Option<Sample> {
         let value = pooled_rate(trials).filter(|rate| *rate > 0.0)?;
         let mean_amount = mean(trials.iter().map(|(amount, _)| *amount));
         let mut influences: Vec<f64> = trials
@@ -40,7 +39,7 @@ impl Sample {
 
     /// Takes the geometric mean, for values that cannot be added up. Returns `None` if there are no
     /// trials, or if one is not a positive finite number.
-    pub(crate) fn geometric_mean(trials: &[f64]) -> Option<Sample> {
+    pub fn geometric_mean(trials: &[f64]) -> Option<Sample> {
         let first = *trials.first()?;
         if !trials.iter().all(|trial| *trial > 0.0 && trial.is_finite()) {
             return None;
@@ -69,7 +68,13 @@ impl Sample {
 
     /// Divides by another sample. If `is_paired`, trials with the same index ran side by side, so
     /// that a slowdown of the machine cancels out. Otherwise the interval is Welch's.
-    pub(crate) fn divided_by(&self, other: &Sample, is_paired: bool) -> LogMean {
+    ///
+    /// Source: Jain, The Art of Computer Systems Performance Analysis, 1991, §13.4, applied to
+    /// logarithms.
+    ///
+    /// # Panics
+    /// If paired samples differ in their numbers of trials.
+    pub fn divided_by(&self, other: &Sample, is_paired: bool) -> LogMean {
         if !is_paired {
             return self.mean().divided_by(other.mean());
         }
@@ -120,27 +125,6 @@ pub fn rate(trials: &[(f64, f64)]) -> Option<Estimate> {
     })
 }
 
-/// Returns the quotient of two [`rate`]s whose trials were measured independently.
-///
-/// Returns `None` if a rate is unknown or 0.
-pub fn rate_ratio(numerator: &[(f64, f64)], denominator: &[(f64, f64)]) -> Option<Paired> {
-    let numerator = Sample::rate(numerator)?;
-    let denominator = Sample::rate(denominator)?;
-    Some(numerator.mean().divided_by(denominator.mean()).t_test())
-}
-
-/// Like [`rate_ratio`], for trials of which those with the same index ran side by side.
-///
-/// Also returns `None` if the numbers of trials differ.
-pub fn paired_rate_ratio(numerator: &[(f64, f64)], denominator: &[(f64, f64)]) -> Option<Paired> {
-    if numerator.len() != denominator.len() {
-        return None;
-    }
-    let numerator = Sample::rate(numerator)?;
-    let denominator = Sample::rate(denominator)?;
-    Some(numerator.divided_by(&denominator, true).t_test())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -157,15 +141,48 @@ mod tests {
     #[test]
     fn a_rate_without_operations_is_zero_and_has_no_ratio() {
         let nothing = [(0.0, 1.0); 3];
-        let some = [(5.0, 1.0); 3];
+
         let found = rate(&nothing).unwrap();
         assert_eq!((found.value, found.interval), (0.0, None));
-        assert_eq!(rate_ratio(&some, &nothing), None);
+        assert_eq!(Sample::rate(&nothing), None);
         for bad in [(-1.0, 1.0), (f64::NAN, 1.0), (1.0, f64::INFINITY)] {
             assert_eq!(rate(&[(5.0, 1.0), bad]), None);
         }
         assert_eq!((rate(&[]), rate(&[(1.0, 0.0)])), (None, None));
-        assert_eq!(paired_rate_ratio(&some, &some[..2]), None);
+    }
+
+    fn paired(pairs: &[(f64, f64)]) -> Option<LogMean> {
+        let (numerators, denominators): (Vec<f64>, Vec<f64>) = pairs.iter().copied().unzip();
+        let denominator = Sample::geometric_mean(&denominators)?;
+        Some(Sample::geometric_mean(&numerators)?.divided_by(&denominator, true))
+    }
+
+    #[test]
+    fn the_paired_test_matches_a_calculation_by_hand() {
+        // The logarithms 1, 2 and 3 give t = 2√3. With two degrees of freedom, p = 1 − t / √(t² +
+        // 2).
+        let pairs = [(1.0, 5.0), (2.0, 0.1), (3.0, 70.0)];
+        let pairs = pairs.map(|(log, denominator)| (f64::exp(log) * denominator, denominator));
+        let found = paired(&pairs).unwrap();
+        assert!((found.log.value - 2.0).abs() < 1e-12, "{found:?}");
+        let expected = 1.0 - (12.0_f64 / 14.0).sqrt();
+        assert!((found.p().unwrap() - expected).abs() < 1e-12, "{found:?}");
+    }
+
+    #[test]
+    fn paired_ratios_without_variance_have_a_p_value_of_0_or_1() {
+        let p = |pairs: &[(f64, f64)]| paired(pairs).unwrap().p();
+        assert_eq!(p(&[(1.0, 1.0), (3.0, 3.0)]), Some(1.0));
+        assert_eq!(p(&[(2.0, 1.0), (4.0, 2.0)]), Some(0.0));
+        assert_eq!(p(&[(2.0, 1.0)]), None);
+    }
+
+    #[test]
+    fn paired_trials_must_be_positive_and_finite() {
+        assert!(paired(&[]).is_none());
+        for bad in [(0.0, 1.0), (1.0, 0.0), (-1.0, -1.0), (1.0, f64::INFINITY)] {
+            assert!(paired(&[(1.0, 2.0), bad]).is_none(), "{bad:?}");
+        }
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use telegraft_formats::results::{Latencies, LatencyUs, latency_histogram};
 
-use super::{Estimate, Responses, paired_rate_ratio, rate, typical, welch};
+use super::{Estimate, Responses, Sample, rate, typical};
 use crate::groups::metric::{Metric, TrialValue};
 
 /// Each simulation derives its own seed from this one.
@@ -132,8 +132,9 @@ fn intervals_of_ratios_cover_the_true_value_despite_drift_and_stalls() {
     for rounds in [5, 10, 20] {
         let mut random = Random(SEED + 3);
         let percent = percent_covering(0.65, || {
-            let [slower, faster] = interleaved_trials(&mut random, rounds, 0.05);
-            paired_rate_ratio(&slower, &faster).unwrap().ratio
+            let sides = interleaved_trials(&mut random, rounds, 0.05);
+            let [slower, faster] = sides.map(|side| Sample::rate(&side).unwrap());
+            slower.divided_by(&faster, true).estimate(1.0)
         });
         eprintln!(
             "seed {}: {percent} % of ratios from {rounds} pairs",
@@ -259,9 +260,8 @@ fn equal_configurations_rarely_differ() {
         let mut alarms = 0;
         for _ in 0..400 {
             let mut draw = || random.sample(n, |random| 5_000.0 * random.log_normal(SPREAD));
-            let a = draw();
-            let b = draw();
-            alarms += u32::from(welch(&a, &b).unwrap().p < 0.05);
+            let [a, b] = [draw(), draw()].map(|side| Sample::geometric_mean(&side).unwrap());
+            alarms += u32::from(a.divided_by(&b, false).p().unwrap() < 0.05);
         }
         eprintln!("seed {}: {alarms} false alarms in 400, n = {n}", SEED + 1);
         assert!(alarms <= 31, "{alarms} of 400 with {n} trials");

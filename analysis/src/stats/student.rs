@@ -24,21 +24,6 @@ pub fn two_sided(t: f64, df: f64) -> f64 {
     Tails::new(t.abs(), df).outer
 }
 
-/// Returns the probability of a value above `t`; NaN if `t` is NaN or `df` is not above 0.
-pub fn survival(t: f64, df: f64) -> f64 {
-    let tails = Tails::new(t.abs(), df);
-    if t < 0.0 {
-        0.5 + tails.inner / 2.0
-    } else {
-        tails.outer / 2.0
-    }
-}
-
-/// Returns the probability of a value of at most `t`; NaN if `t` is NaN or `df` is not above 0.
-pub fn cdf(t: f64, df: f64) -> f64 {
-    survival(-t, df)
-}
-
 /// Returns the `t` below which a value lies with probability `p`; infinite for 0 and 1, NaN if `p`
 /// is not a probability or `df` is not above 0.
 ///
@@ -216,6 +201,21 @@ fn gamma_ratio(mut a: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Returns the probability of a value above `t`; NaN if `t` is NaN or `df` is not above 0.
+    fn survival(t: f64, df: f64) -> f64 {
+        let tails = Tails::new(t.abs(), df);
+        if t < 0.0 {
+            0.5 + tails.inner / 2.0
+        } else {
+            tails.outer / 2.0
+        }
+    }
+
+    /// Returns the probability of a value of at most `t`; NaN if `t` is NaN or `df` is not above 0.
+    fn cdf(t: f64, df: f64) -> f64 {
+        survival(-t, df)
+    }
 
     fn assert_close(found: f64, expected: f64, relative: f64) {
         let error = (found / expected - 1.0).abs();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
-use telegraft_analysis::stats::{self, Estimate, NOISE};
+use telegraft_analysis::stats::{Estimate, NOISE, Sample};
 
 use super::{is_included, list, numbers, text};
 
@@ -235,18 +235,19 @@ fn ratios(report: &Value) -> Vec<Ratio<'_>> {
             let pairs = paired_rows
                 .iter()
                 .filter_map(|[compared, base]| compared[key].as_f64().zip(base[key].as_f64()));
-            stats::paired(&pairs.collect::<Vec<_>>())
+            let (compared, base): (Vec<f64>, Vec<f64>) = pairs.unzip();
+            Sample::geometric_mean(&compared).zip(Sample::geometric_mean(&base))
         };
         for (is_rate, found) in [
-            (true, stats::paired_rate_ratio(&rates(0), &rates(1))),
+            (true, Sample::rate(&rates(0)).zip(Sample::rate(&rates(1)))),
             (false, paired_latency("response_p50_us")),
             (false, paired_latency("response_p99_us")),
         ] {
-            if let Some(paired) = found {
+            if let Some((compared, base)) = found {
                 ratios.push(Ratio {
                     workload: text(&paired_rows[0][0]["workload"]),
                     is_rate,
-                    estimate: paired.ratio,
+                    estimate: compared.divided_by(&base, true).estimate(1.0),
                 });
             }
         }

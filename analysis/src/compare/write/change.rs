@@ -1,6 +1,6 @@
 //! Puts the change of a row into words.
 
-use crate::compare::fault_times::AbsoluteChange;
+use crate::compare::absolute_change::AbsoluteChange;
 use crate::compare::rows::{MetricRow, Untestable};
 use crate::compare::trial::Statistic;
 use crate::groups::pairing::Change;

@@ -102,7 +102,7 @@ impl Comparison {
 
     fn stalls_row(&self, stalls: &Stalls) -> Value {
         let pair = &self.pairs[stalls.pair];
-        let difference = stalls.difference;
+        let change = stalls.change;
         json!({
             "workload": pair.workload,
             "system": pair.system,
@@ -112,13 +112,13 @@ impl Comparison {
             "b": stalled_share(stalls.sides[1]),
             "ratio": null,
             "ratio_from": null,
-            "noise": difference.noise,
+            "noise": change.threshold,
             "why": null,
             "rise": estimate(stalls.stall_rate_increase()),
-            "paired": difference.is_paired,
-            "p": difference.p(),
-            "p_adjusted": difference.adjusted_p(),
-            "verdict": <&str>::from(difference.verdict()),
+            "paired": change.is_paired,
+            "p": change.p(),
+            "p_adjusted": change.adjusted_p(),
+            "verdict": change.verdict().map(<&str>::from),
         })
     }
 }

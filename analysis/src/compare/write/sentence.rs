@@ -5,8 +5,8 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{SEEN, counted};
 
 use super::change::{INCONCLUSIVE, TIME_WORDS, absolute_amount, ranges};
+use crate::compare::absolute_change::AbsoluteChange;
 use crate::compare::comparison::{Compared, Comparison};
-use crate::compare::fault_times::AbsoluteChange;
 use crate::compare::pairs::{PairKind, SideWording};
 use crate::compare::rows::MetricRow;
 use crate::compare::stalls::Stalls;
@@ -105,7 +105,7 @@ impl Comparison {
         let changed_stalls = self
             .stalls
             .iter()
-            .find(|stalls| stalls.difference.is_significant());
+            .find(|stalls| stalls.change.is_significant());
         let mut text = match (first, one_sided_failure) {
             (Some(row), _) => {
                 self.finding(row) + &self.location_clause(row) + &self.since_clause(row)

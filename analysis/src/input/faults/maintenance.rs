@@ -117,17 +117,34 @@ impl Run {
             .reduce(Took::longer)
     }
 
-    /// Whether the pauses of an earlier version lengthened a join by much. Only later versions give
-    /// a vote a detail.
+    /// Returns the longest pause between the polls for each new voter, in milliseconds. Earlier
+    /// versions did not record it.
+    fn vote_pauses_ms(&self) -> impl Iterator<Item = Option<u64>> {
+        let votes = self
+            .events
+            .iter()
+            .filter(|row| row.event == EventKind::Vote);
+        votes.map(|row| row.detail.trim_end_matches(" ms").parse().ok())
+    }
+
+    /// Returns the resolution of [`Run::join_time`], in seconds.
+    pub(crate) fn join_resolution_s(&self) -> f64 {
+        let pauses_ms = self
+            .vote_pauses_ms()
+            .map(|ms| ms.unwrap_or(OLD_JOIN_PAUSES_MS));
+        pauses_ms.max().unwrap_or(0) as f64 / 1e3
+    }
+
+    /// Whether the pauses of an earlier version lengthened a join by much.
     pub(crate) fn has_coarse_join_time(&self) -> bool {
-        let is_old_vote = |row: &EventRow| row.event == EventKind::Vote && row.detail.is_empty();
         let is_short_join = |phase: &Phase| {
             matches!(phase.task, Task::Join | Task::Replace)
                 && phase
                     .duration_s()
                     .is_some_and(|took_s| took_s < SHORT_JOIN_S)
         };
-        self.events.iter().any(is_old_vote) && phases(&self.events).iter().any(is_short_join)
+        self.vote_pauses_ms().any(|ms| ms.is_none())
+            && phases(&self.events).iter().any(is_short_join)
     }
 
     /// Returns the longest time from the start of a new replica until it is a voter.
