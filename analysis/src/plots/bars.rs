@@ -106,12 +106,15 @@ fn draw_row(panel: &Panel, y: f64, estimate: DrawnEstimate, is_log: bool) {
             &[(frame.left, y), (frame.right, y)],
             line(Role::Grid.into(), 1.0),
         );
-        canvas.marker((x(estimate.value), y), Marker::Circle, paint, 4.6);
+        canvas.marker((x(estimate.value), y), Marker::Circle.filled(paint), 4.6);
     } else {
-        let top_left = (frame.left, y - HALF_BAR);
         let bottom_right = (x(estimate.value), y + HALF_BAR);
-        canvas.rect(top_left, bottom_right, paint.faint(BAR_OPACITY));
-        canvas.draw_rect(top_left, bottom_right, line(paint, 1.3));
+        canvas.area(
+            (frame.left, y - HALF_BAR),
+            bottom_right,
+            paint.area(BAR_OPACITY),
+            1.3,
+        );
     }
     if let Some((low, high)) = estimate.interval {
         let style = line(Role::Ink.into(), 1.3);

@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell};
 
 use super::drawing::{self, Anchor, Drawing, Element, Label, Position, ShapeStyle, TENTHS};
-use super::style::{Marker, Paint, Role};
+use super::style::{Area, Dot, Marker, Paint, Role};
 use super::text::{FONT_SIZE, FontStyle, LINE_HEIGHT, float};
 
 /// The default width of a plot, in pixels. Text of [`FONT_SIZE`] stays readable if the plot is
@@ -128,41 +128,32 @@ impl Canvas {
         self.draw_rect(one, other, ShapeStyle::Fill(paint));
     }
 
-    /// Draws the rectangle between two corners, usually as an outline.
-    pub(super) fn draw_rect(&self, (x1, y1): (f64, f64), (x2, y2): (f64, f64), style: ShapeStyle) {
+    /// Fills the rectangle between two corners, and outlines it with a line of `width` pixels.
+    pub(super) fn area(&self, one: (f64, f64), other: (f64, f64), area: Area, width: f64) {
+        self.rect(one, other, area.fill);
+        self.draw_rect(one, other, line(area.outline, width));
+    }
+
+    fn draw_rect(&self, (x1, y1): (f64, f64), (x2, y2): (f64, f64), style: ShapeStyle) {
         let top_left = self.position((x1.min(x2), y1.min(y2)));
         let bottom_right = self.position((x1.max(x2), y1.max(y2)));
         self.draw(drawing::Shape::Rect(top_left, bottom_right), style);
     }
 
-    /// Draws a filled marker with a radius of about `size` pixels.
-    pub(super) fn marker(&self, at: (f64, f64), shape: Marker, paint: Paint, size: f64) {
-        let hollow = false;
-        self.draw_marker(at, shape, paint, hollow, size);
-    }
-
-    /// Like [`Canvas::marker`], but filled with the colour of the page.
-    pub(super) fn hollow_marker(&self, at: (f64, f64), shape: Marker, paint: Paint, size: f64) {
-        let hollow = true;
-        self.draw_marker(at, shape, paint, hollow, size);
-    }
-
-    pub(super) fn draw_marker(
-        &self,
-        at: (f64, f64),
-        shape: Marker,
-        paint: Paint,
-        hollow: bool,
-        size: f64,
-    ) {
+    /// Draws a marker with a radius of about `size` pixels.
+    pub(super) fn marker(&self, at: (f64, f64), dot: Dot, size: f64) {
         let (x, y) = at;
-        let paint = paint.solid();
-        let fill = ShapeStyle::Fill(if hollow { Role::Paper.into() } else { paint });
-        let corners: Vec<(f64, f64)> = match shape {
+        let paint = dot.paint.solid();
+        let fill = ShapeStyle::Fill(if dot.is_hollow {
+            Role::Paper.into()
+        } else {
+            paint
+        });
+        let corners: Vec<(f64, f64)> = match dot.shape {
             Marker::Circle => {
                 let circle = drawing::Shape::Circle(self.position(at), length_in_tenths(size));
                 self.draw(circle.clone(), fill);
-                if hollow {
+                if dot.is_hollow {
                     self.draw(circle, line(paint, 1.6));
                 }
                 return;
@@ -185,7 +176,7 @@ impl Canvas {
             .map(|(dx, dy)| (x + dx * size, y + dy * size))
             .collect();
         self.draw(drawing::Shape::Polygon(self.positions(&corners)), fill);
-        if hollow {
+        if dot.is_hollow {
             // Repeat the first edge, so that every corner gets a line join.
             let closed: Vec<(f64, f64)> = corners.iter().chain(&corners[..2]).copied().collect();
             self.path(&closed, line(paint, 1.6));

@@ -5,8 +5,9 @@ use super::legend::{MAX_SERIES, series_entries};
 use super::panel::{Frame, Panel, Segments, X_AXIS_HEIGHT, Y_NAME_HEIGHT};
 use super::scale::Scale;
 use super::style::series_styles;
-use super::text::{float, labelled, list, three_digits};
+use super::text::{float, labelled, three_digits};
 use super::{Colour, Drawing, Heading, Plot};
+use crate::lists::up_to;
 
 /// The height of the panel, in pixels.
 const HEIGHT: f64 = 270.0;
@@ -55,7 +56,7 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
     let described: Vec<String> = shown.iter().map(describe).collect();
     let alt = format!(
         "CDF of the election time after a leader kill. Completed: {}.",
-        list(&described, MAX_SERIES)
+        up_to(MAX_SERIES, described)
     );
     let mut caption = Vec::new();
     if shown
@@ -73,7 +74,7 @@ pub(crate) fn draw_custom(heading: &Heading, input: &Distributions, custom: &Cus
         .iter()
         .filter_map(Curve::describe_end)
         .collect();
-    let alt = format!("CDF of {}. {}.", input.axes[0], list(&ends, MAX_SERIES));
+    let alt = format!("CDF of {}. {}.", input.axes[0], up_to(MAX_SERIES, ends));
     heading.plot_drawing(drawing(input, custom), alt, &[])
 }
 

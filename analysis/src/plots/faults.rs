@@ -1,17 +1,18 @@
 //! Plots a stress run over time: lanes for its replicas and its faults, above the throughput.
 
-use super::canvas::{WIDTH, line};
+use super::canvas::WIDTH;
+use super::custom::Custom;
 use super::drawing::Anchor;
-use super::legend::{Legend, MAX_SERIES, Symbol, series_entries};
-use super::panel::{Frame, Panel, Segments, Y_NAME_HEIGHT, values};
-use super::replica_lanes::{self, Replica};
+use super::legend::{MAX_SERIES, Symbol, series_entries};
+use super::panel::{Frame, Panel, Segments, values};
+use super::replica_lanes::{self, Replica, fault_area};
 use super::scale::Scale;
 use super::stack::{SECONDS, Stack};
-use super::style::{Marker, Paint, Role, series_styles};
-use super::text::{finite, fit, float, list, three_digits, width};
+use super::style::{Marker, Role, series_styles};
+use super::text::{events_sentence, finite, fit, float, three_digits, width};
 use super::time::{SECONDS_CAPTION, TENTHS_CAPTION, TimeAxis, describe_rates, rate_curve};
 use super::{Colour, Heading, Plot};
-use crate::lists::text_if;
+use crate::lists::up_to;
 use crate::number::all_digits;
 
 /// The height of the lane for one kind of fault, in pixels.
@@ -115,15 +116,11 @@ pub(crate) fn draw(input: &Faults) -> Plot {
         let names = input.series.iter().map(|series| &*series.label);
         entries.extend(series_entries(names, &styles));
     }
-    let band = Paint::from(Role::Ink);
+
     if lanes.iter().any(|lane| !lane.bands_s.is_empty())
         || replicas.iter().any(|replica| !replica.faults.is_empty())
     {
-        let symbol = Symbol::Area {
-            fill: band.faint(0.3),
-            outline: band,
-        };
-        entries.push((symbol, "fault".to_owned()));
+        entries.push((Symbol::Area(fault_area()), "fault".to_owned()));
     }
     entries.extend(
         input
@@ -138,13 +135,21 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     }
     let replicas_height = float(replicas.len()) * replica_lanes::HEIGHT;
     let fault_lanes_height = float(labels.len() - replicas.len()) * LANE_HEIGHT;
-    let heights = [
+    let heights = vec![
         (replicas_height + fault_lanes_height).max(LANE_HEIGHT),
-        Y_NAME_HEIGHT,
         130.0,
     ];
-    let stack = Stack::new(&Legend::new(entries), sides, heights, axis_end_s, &[]);
-    let [upper, lower] = stack.panels([Scale::linear(std::iter::empty(), 1), throughput_scale]);
+    let custom = Custom::default();
+    let stack = Stack::new(
+        &custom,
+        &custom.header(entries),
+        sides,
+        heights,
+        axis_end_s,
+        &[],
+    );
+    let upper = stack.panel(0, Scale::linear(std::iter::empty(), 1));
+    let lower = stack.panel(1, throughput_scale);
     upper.x_axis(None);
     let [max_lag, max_unapplied] = replica_lanes::max_backlog(replicas);
     if max_unapplied >= 1.0 {
@@ -173,7 +178,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     let label = |index: usize| shown[index].label.as_str();
     lower.lines(&lines, &styles, label, ["s", "ops/s"]);
 
-    let caption = caption(input, bucket_s);
+    let caption = caption(input, bucket_s, leader_changes_s.len());
     let mut alt = alt(shown, &lanes, leader_changes_s.len());
     if !replicas.is_empty() {
         let [lag, unapplied] = [max_lag, max_unapplied].map(three_digits);
@@ -184,7 +189,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     input.heading.plot(stack.canvas, alt, &caption)
 }
 
-fn caption(input: &Faults, bucket_s: f64) -> Vec<String> {
+fn caption(input: &Faults, bucket_s: f64, leader_changes: usize) -> Vec<String> {
     let mut shown = input.series.iter().take(MAX_SERIES);
     let has_tenths = shown.any(|series| !series.tenths.is_empty());
     let bin_caption = if has_tenths {
@@ -199,11 +204,7 @@ fn caption(input: &Faults, bucket_s: f64) -> Vec<String> {
             all_digits(bucket_s)
         ));
     }
-    if input
-        .leader_changes_s
-        .iter()
-        .any(|at_s| finite(*at_s).is_some())
-    {
+    if leader_changes > 0 {
         caption.push("◆: observed leader change.".to_owned());
     }
     let omitted_faults: usize = input
@@ -226,7 +227,6 @@ fn draw_lanes(
     leader_changes_s: &[f64],
     labels: &[String],
 ) {
-    let band = Paint::from(Role::Ink);
     let mut y = top + LANE_HEIGHT / 2.0;
     let mut labels = labels.iter();
     for lane in lanes {
@@ -237,10 +237,7 @@ fn draw_lanes(
             // Even very short faults must be visible.
             let top_left = (left, y - 7.0);
             let bottom_right = (right.max(left + 2.0), y + 7.0);
-            panel.canvas.rect(top_left, bottom_right, band.faint(0.3));
-            panel
-                .canvas
-                .draw_rect(top_left, bottom_right, line(band, 1.0));
+            panel.canvas.area(top_left, bottom_right, fault_area(), 1.0);
         }
         y += LANE_HEIGHT;
     }
@@ -249,7 +246,7 @@ fn draw_lanes(
         for at_s in leader_changes_s {
             let at = (panel.pixel_x(*at_s), y);
             let paint = Role::Ink.into();
-            panel.canvas.marker(at, Marker::Diamond, paint, 4.6);
+            panel.canvas.marker(at, Marker::Diamond.filled(paint), 4.6);
         }
     }
 }
@@ -279,16 +276,8 @@ fn times(count: usize) -> String {
 }
 
 fn describe_series(series: &Series) -> String {
-    let points = if series.tenths.is_empty() {
-        &series.seconds
-    } else {
-        &series.tenths
-    };
-    let rates: Vec<f64> = points
-        .iter()
-        .filter_map(|&(_, rate)| finite(rate))
-        .collect();
-    let summary = describe_rates(&rates);
+    let seconds = series.seconds.iter().map(|&(_, rate)| rate);
+    let summary = describe_rates(seconds, &series.tenths);
     let summary = summary.as_deref().unwrap_or("no throughput data");
     format!("{}: {summary}", series.label)
 }
@@ -298,7 +287,7 @@ fn alt(shown: &[Series], lanes: &[Lane], leader_changes: usize) -> String {
     let described = if described.is_empty() {
         "no data".to_owned()
     } else {
-        list(&described, 6)
+        up_to(6, described)
     };
     let mut event_texts = Vec::new();
     for lane in lanes {
@@ -310,7 +299,6 @@ fn alt(shown: &[Series], lanes: &[Lane], leader_changes: usize) -> String {
     if leader_changes > 0 {
         event_texts.push(format!("leader changed {}", times(leader_changes)));
     }
-    let events = format!(" Events: {}.", list(&event_texts, MAX_LANES));
-    let events = text_if(!event_texts.is_empty(), events);
+    let events = events_sentence(event_texts, MAX_LANES);
     format!("Throughput during a stress run. {described}.{events}")
 }

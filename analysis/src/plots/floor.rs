@@ -6,8 +6,9 @@ use super::legend::{Legend, MAX_SERIES, Symbol, series_entries};
 use super::panel::{Frame, Panel, Y_NAME_HEIGHT, segments};
 use super::scale::{Scale, extent};
 use super::style::{Paint, REFERENCE_DASH, Role, SeriesStyle, series_styles};
-use super::text::{finite, labelled, list, not_drawn, three_digits};
+use super::text::{finite, labelled, not_drawn, three_digits};
 use super::{Colour, Heading, Latency, Plot};
+use crate::lists::up_to;
 
 /// The height of the panels, in pixels.
 const HEIGHT: f64 = 270.0;
@@ -113,6 +114,6 @@ fn alt(shown: &[Series], omitted: usize) -> String {
     let left_out = not_drawn(omitted);
     format!(
         "p50 latency against its lower bound from network and disk. {}.{left_out}",
-        list(&described, 6)
+        up_to(6, described)
     )
 }

@@ -1,14 +1,16 @@
 //! Plots how far followers are behind the leader over time: entries missing in their logs, and
 //! committed entries that they have not applied.
 
-use super::legend::{Legend, MAX_SERIES, series_entries};
-use super::panel::{Frame, Segments, Y_NAME_HEIGHT, segments, values};
+use super::custom::Custom;
+use super::legend::{MAX_SERIES, series_entries};
+use super::panel::{Frame, Segments, segments, values};
 use super::scale::Scale;
-use super::stack::Stack;
+use super::stack::{SECONDS, Stack};
 use super::style::series_styles;
-use super::text::{finite, list, not_drawn, three_digits};
+use super::text::{finite, not_drawn, three_digits};
 use super::time::{Marks, TimeAxis, in_buckets, maximum, mean};
 use super::{Colour, Heading, Mark, Plot};
+use crate::lists::up_to;
 use crate::number::{Number, all_digits};
 
 /// The data for the plot of lag over time.
@@ -71,19 +73,18 @@ pub(crate) fn draw(input: &Lag) -> Plot {
         .map(|lines| Scale::counts(values(lines), 7));
 
     let labels = input.replicas.iter().map(|replica| &*replica.label);
-    let legend = Legend::new(series_entries(labels, &styles));
-    let frame = Frame::full_width(&[&scales[0], &scales[1]], 0.0, 0.0);
-    let stack = Stack::new(
-        &legend,
-        frame,
-        [150.0, Y_NAME_HEIGHT, 150.0],
-        end_s,
-        &input.marks,
-    );
-    let lag_name = format!("lag (entries{})", scales[0].suffix());
-    let staleness_name = format!("staleness (entries{})", scales[1].suffix());
-    let panels = stack.panels(scales);
-    stack.axes(&panels, [&lag_name, &staleness_name]);
+    let custom = Custom::default();
+    let header = custom.header(series_entries(labels, &styles));
+    let sides = Frame::full_width(&scales.each_ref(), 0.0, 0.0);
+    let stack = Stack::new(&custom, &header, sides, vec![150.0; 2], end_s, &input.marks);
+    let y_axes = scales
+        .into_iter()
+        .zip(["lag", "staleness"])
+        .map(|(y, name)| {
+            let name = format!("{name} (entries{})", y.suffix());
+            (y, name)
+        });
+    let panels = stack.draw_panels(SECONDS, y_axes.collect());
     for (panel, lines) in panels.iter().zip(&lines) {
         panel.lines(
             lines,
@@ -112,7 +113,8 @@ fn caption(bucket_s: f64, marks: &Marks) -> Vec<String> {
 }
 
 /// Describes the maximum and the mean of a metric that is measured in entries.
-fn describe_metric(name: &str, values: impl Iterator<Item = f64>) -> String {
+fn describe_metric(name: &str, replica: &Replica, metric: fn(&Second) -> Option<f64>) -> String {
+    let values = replica.seconds.iter().filter_map(metric);
     let values: Vec<f64> = values.filter_map(finite).collect();
     if values.is_empty() {
         return format!("no {name} data");
@@ -131,26 +133,16 @@ fn describe_metric(name: &str, values: impl Iterator<Item = f64>) -> String {
 fn alt(shown: &[Replica], total: usize, marks: &Marks) -> String {
     let mut described = Vec::new();
     for replica in shown {
-        let lag = replica
-            .seconds
-            .iter()
-            .filter_map(|second| second.lag_entries);
-        let staleness = replica
-            .seconds
-            .iter()
-            .filter_map(|second| second.stale_entries);
-        described.push(format!(
-            "{}: {}, {}",
-            replica.label,
-            describe_metric("lag", lag),
-            describe_metric("staleness", staleness)
-        ));
+        let lag = describe_metric("lag", replica, |second| second.lag_entries);
+        let staleness = describe_metric("staleness", replica, |second| second.stale_entries);
+        described.push(format!("{}: {lag}, {staleness}", replica.label));
     }
     let marks = marks.alt();
-    let text = list(&described, 6);
+
     if described.is_empty() {
         return format!("Replication lag and staleness over time: no data.{marks}");
     }
+    let text = up_to(6, described);
     let left_out = not_drawn(total - shown.len());
     format!("Replication lag and staleness during a run. {text}.{marks}{left_out}")
 }

@@ -2,7 +2,7 @@
 
 use super::canvas::{Canvas, WIDTH, line};
 use super::panel::X_AXIS_HEIGHT;
-use super::style::{Marker, Paint, Role, SeriesStyle};
+use super::style::{Area, Dot, Marker, Paint, Role, SeriesStyle};
 use super::text::{FontStyle, float, width, wrap, wrap_whole};
 
 /// The maximum number of series in a plot. Readers could not distinguish more.
@@ -23,15 +23,8 @@ const ENTRY_GAP: f64 = 16.0;
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Symbol {
     Line(Paint, Option<Marker>),
-    Marker {
-        paint: Paint,
-        shape: Marker,
-        hollow: bool,
-    },
-    Area {
-        fill: Paint,
-        outline: Paint,
-    },
+    Marker(Dot),
+    Area(Area),
     /// The error bar of a confidence interval.
     Whisker,
     None,
@@ -50,18 +43,14 @@ impl Symbol {
 
     /// A hollow marker that belongs to no series.
     pub(super) fn hollow(shape: Marker) -> Symbol {
-        Symbol::Marker {
-            paint: Role::Axis.into(),
-            shape,
-            hollow: true,
-        }
+        Symbol::Marker(shape.hollow(Role::Axis.into()))
     }
 
     /// Returns the width of the symbol and of the gap after it.
     fn width(self) -> f64 {
         match self {
             Symbol::Line(..) => LINE_WIDTH + LABEL_GAP,
-            Symbol::Marker { .. } | Symbol::Area { .. } => LINE_WIDTH / 2.0 + LABEL_GAP,
+            Symbol::Marker(_) | Symbol::Area(_) => LINE_WIDTH / 2.0 + LABEL_GAP,
             Symbol::Whisker => LINE_WIDTH / 4.0 + LABEL_GAP,
             Symbol::None => 0.0,
         }
@@ -165,23 +154,16 @@ impl Legend {
                 Symbol::Line(paint, shape) => {
                     canvas.path(&[(left, y), (right, y)], line(paint, 2.2));
                     if let Some(shape) = shape {
-                        canvas.marker(middle, shape, paint, 4.6);
+                        canvas.marker(middle, shape.filled(paint), 4.6);
                     }
                 }
-                Symbol::Marker {
-                    paint,
-                    shape,
-                    hollow,
-                } => {
-                    canvas.draw_marker(middle, shape, paint, hollow, 5.0);
-                }
-                Symbol::Area { fill, outline } => {
+                Symbol::Marker(dot) => canvas.marker(middle, dot, 5.0),
+                Symbol::Area(area) => {
                     let top_left = (left, y - 6.5);
                     let bottom_right = (right - 2.0, y + 6.5);
                     // A translucent fill needs the plot's background behind it.
                     canvas.rect(top_left, bottom_right, Role::Paper.into());
-                    canvas.rect(top_left, bottom_right, fill);
-                    canvas.draw_rect(top_left, bottom_right, line(outline, 1.3));
+                    canvas.area(top_left, bottom_right, area, 1.3);
                 }
                 Symbol::Whisker => {
                     let style = line(Role::Axis.into(), 1.6);

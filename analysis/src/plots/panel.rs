@@ -193,7 +193,8 @@ impl<'a> Panel<'a> {
                 [] => {}
                 [(x, y)] => {
                     let at = self.at(x, y);
-                    self.canvas.marker(at, Marker::Circle, paint, thickness);
+                    self.canvas
+                        .marker(at, Marker::Circle.filled(paint), thickness);
                 }
                 _ => {
                     let points: Vec<_> = segment.iter().map(|(x, y)| self.at(*x, *y)).collect();
@@ -213,7 +214,7 @@ impl<'a> Panel<'a> {
         self.curve(segments, style.line, 2.2);
         for &(x, y) in segments.iter().flatten() {
             let at = self.at(x, y);
-            self.canvas.marker(at, style.shape, style.line, 4.6);
+            self.canvas.marker(at, style.shape.filled(style.line), 4.6);
             self.canvas.tooltip(at, tooltip(x, y));
         }
     }
@@ -239,7 +240,7 @@ impl<'a> Panel<'a> {
                 self.canvas.tooltip(at, tooltip(x, y));
             }
             if pixel_x >= next_marker_x {
-                self.canvas.marker(at, style.shape, style.line, 4.2);
+                self.canvas.marker(at, style.shape.filled(style.line), 4.2);
                 while next_marker_x <= pixel_x {
                     next_marker_x += spacing;
                 }

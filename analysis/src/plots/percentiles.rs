@@ -4,11 +4,12 @@
 use super::canvas::Canvas;
 use super::legend::{Legend, Symbol, series_entries};
 use super::panel::{Frame, Panel, X_AXIS_HEIGHT, Y_NAME_HEIGHT, segments};
-use super::scale::Scale;
+use super::scale::{NAMED_QUANTILES, Scale};
 use super::style::{Marker, SeriesStyle, series_styles};
-use super::text::{finite, labelled, list, three_digits};
+use super::text::{finite, labelled, three_digits};
 use super::{Colour, Heading, Plot};
-use crate::lists::{present, text_if};
+use crate::lists::{text_if, up_to};
+use crate::number::all_digits;
 
 /// The data of a plot.
 #[derive(Clone, Debug, Default)]
@@ -31,17 +32,6 @@ pub(crate) struct Series {
     /// than the timeout.
     pub(crate) beyond_timeout: bool,
 }
-
-/// The quantiles with markers, and their names.
-const MARKED_QUANTILES: [(f64, &str); 7] = [
-    (0.5, "p50"),
-    (0.9, "p90"),
-    (0.99, "p99"),
-    (0.999, "p99.9"),
-    (0.9999, "p99.99"),
-    (0.99999, "p99.999"),
-    (0.999_999, "p99.9999"),
-];
 
 /// The distance between two panels, in pixels.
 const GAP: f64 = 16.0;
@@ -104,21 +94,24 @@ fn draw_panel(panel: &Panel, series: &[Series], lines: &[Vec<(f64, f64)>]) {
     panel.axes(Some("percentile"), y_name);
     for ((line, style), series) in lines.iter().zip(panel_styles(series)).zip(series) {
         panel.curve(&[downsample(line, panel)], style.line, 2.2);
-        for (quantile, name) in MARKED_QUANTILES {
+        for quantile in NAMED_QUANTILES {
             if let Some(ms) = value_at(line, quantile, &panel.x) {
                 let at_point = panel.at(quantile, ms);
-                panel.canvas.marker(at_point, style.shape, style.line, 4.4);
+                panel
+                    .canvas
+                    .marker(at_point, style.shape.filled(style.line), 4.4);
                 // The line is interpolated, but the tooltip must agree with the tables.
-                let ms = three_digits(nearest_rank(line, quantile).unwrap_or(ms));
-                let tooltip = labelled(&series.label, &format!("{name} {ms} ms"));
-                panel.canvas.tooltip(at_point, tooltip);
+                let text = describe_quantile(line, quantile).unwrap_or_default();
+                panel
+                    .canvas
+                    .tooltip(at_point, labelled(&series.label, &text));
             }
         }
         if series.beyond_timeout
             && let Some((quantile, ms)) = line.last()
         {
             let end = panel.at(*quantile, *ms);
-            panel.canvas.hollow_marker(end, Marker::Up, style.line, 6.5);
+            panel.canvas.marker(end, Marker::Up.hollow(style.line), 6.5);
         }
     }
     if lines.iter().all(Vec::is_empty) {
@@ -188,21 +181,22 @@ fn value_at(line: &[(f64, f64)], quantile: f64, x: &Scale) -> Option<f64> {
     Some(left_ms * (right_ms / left_ms).powf(fraction))
 }
 
-/// Returns the latency of the first point at or above `quantile`.
-fn nearest_rank(line: &[(f64, f64)], quantile: f64) -> Option<f64> {
-    let index = line.partition_point(|&(at, _)| at < quantile);
-    line.get(index).map(|&(_, ms)| ms)
+/// Gives the latency of the first point at or above `quantile`: `p99 4.02 ms`.
+fn describe_quantile(line: &[(f64, f64)], quantile: f64) -> Option<String> {
+    let &(_, ms) = line.get(line.partition_point(|&(at, _)| at < quantile))?;
+    Some(format!(
+        "p{} {} ms",
+        all_digits(quantile * 100.0),
+        three_digits(ms)
+    ))
 }
 
 fn describe_series(series: &Series, line: &[(f64, f64)]) -> String {
-    let describe = |name: &str, quantile| {
-        nearest_rank(line, quantile).map(|ms| format!("{name} {} ms", three_digits(ms)))
-    };
-    let described = present([
-        describe("p50", 0.5),
-        describe("p99", 0.99),
-        describe("p99.9", 0.999),
-    ]);
+    let describe = |quantile| describe_quantile(line, quantile);
+    let described: Vec<String> = [0.5, 0.99, 0.999]
+        .into_iter()
+        .filter_map(describe)
+        .collect();
     let described = if described.is_empty() {
         "no percentiles".to_owned()
     } else {
@@ -223,7 +217,7 @@ fn alt(shown: &[&Series], lines: &[Vec<(f64, f64)>]) -> String {
         .collect();
     format!(
         "Latency by percentile, with a line for each configuration. {}.",
-        list(&described, 6)
+        up_to(6, described)
     )
 }
 

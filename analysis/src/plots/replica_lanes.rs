@@ -5,7 +5,7 @@ use super::canvas::line;
 use super::drawing::Anchor;
 use super::legend::Symbol;
 use super::panel::Panel;
-use super::style::{Paint, Role};
+use super::style::{Area, Paint, Role};
 use super::text::{decimal, finite, fit, three_digits, width};
 
 /// The height of a lane, in pixels.
@@ -57,6 +57,10 @@ fn unapplied_paint() -> Paint {
     lag_paint().faint(0.3)
 }
 
+pub(super) fn fault_area() -> Area {
+    Paint::from(Role::Ink).area(0.3)
+}
+
 /// Returns the highest lag, and the most entries that a replica had not applied.
 pub(super) fn max_backlog(replicas: &[Replica]) -> [f64; 2] {
     let seconds = replicas.iter().flat_map(|replica| &replica.seconds);
@@ -69,7 +73,7 @@ pub(super) fn max_backlog(replicas: &[Replica]) -> [f64; 2] {
 pub(super) fn legend(replicas: &[Replica]) -> Vec<(Symbol, String)> {
     let area = |fill, label: String| {
         let outline = fill;
-        (Symbol::Area { fill, outline }, label)
+        (Symbol::Area(Area { fill, outline }), label)
     };
     let [lag, unapplied] = max_backlog(replicas).map(three_digits);
     match replicas {
@@ -179,11 +183,10 @@ fn draw_faults(panel: &Panel<'_>, top: f64, replica: &Replica) {
     for (from, to, letter) in &replica.faults {
         let left = time_to_x(panel, *from);
         let right = time_to_x(panel, *to).max(left + 2.0);
-        let band = Paint::from(Role::Ink);
+
         let top_left = (left, top + STRIP_HEIGHT + 1.5);
         let bottom_right = (right, top + 2.0 * STRIP_HEIGHT + 1.5);
-        canvas.rect(top_left, bottom_right, band.faint(0.3));
-        canvas.draw_rect(top_left, bottom_right, line(band, 1.0));
+        canvas.area(top_left, bottom_right, fault_area(), 1.0);
         let tooltip = format!(
             "{letter}: {} to {} s",
             three_digits(*from),

@@ -2,6 +2,7 @@
 
 use super::names::{MAX_NAME_WIDTH, NameLines};
 use super::text::{LINE_HEIGHT, decimal, finite, fit, float};
+use crate::number::all_digits;
 
 /// The margin at each end of a setting's axis, as a fraction of the range of its values.
 const MARGIN: f64 = 0.08;
@@ -11,6 +12,9 @@ const MAX_LABELLED_VALUES: usize = 10;
 
 /// The minimum ratio of a setting's last value to its first for which the axis may be logarithmic.
 const MIN_LOG_RANGE: f64 = 16.0;
+
+/// The quantiles that get a label on an axis, and a marker on a curve.
+pub(super) const NAMED_QUANTILES: [f64; 7] = [0.5, 0.9, 0.99, 0.999, 0.9999, 0.99999, 0.999_999];
 
 /// How an axis maps values to positions.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -220,11 +224,7 @@ impl Scale {
         };
         let tick = |(index, at): (usize, &f64)| Tick {
             at: *at,
-            label: if index % stride == 0 {
-                Some(log_label(*at))
-            } else {
-                None
-            },
+            label: (index % stride == 0).then(|| log_label(*at)),
         };
         let mut ticks: Vec<Tick> = shown.iter().enumerate().map(tick).collect();
         // Minor ticks fit only if the axis spans few decades.
@@ -235,11 +235,7 @@ impl Scale {
                     let has_tick = shown.iter().any(|tick| (tick / at - 1.0).abs() < 1e-6);
                     if at > low && at < high && !has_tick {
                         // With only two labels, there is room for more.
-                        let label = if shown.len() <= 2 {
-                            Some(log_label(at))
-                        } else {
-                            None
-                        };
+                        let label = (shown.len() <= 2).then(|| log_label(at));
                         ticks.push(Tick { at, label });
                     }
                 }
@@ -288,29 +284,10 @@ impl Scale {
     /// Creates a scale for quantiles from 0 to `highest`, with the same width for each nine.
     pub(super) fn nines(highest: f64) -> Scale {
         let highest = finite(highest).unwrap_or(0.0).clamp(0.9, 1.0 - 1e-9);
-        let names = [
-            (0.0, "0 %"),
-            (0.5, "50 %"),
-            (0.9, "90 %"),
-            (0.99, "99 %"),
-            (0.999, "99.9 %"),
-            (0.9999, "99.99 %"),
-            (0.99999, "99.999 %"),
-            (0.999_999, "99.9999 %"),
-            (0.999_999_9, ""),
-            (0.999_999_99, ""),
-        ];
-        let ticks = names
-            .into_iter()
-            .filter(|(at, _)| *at <= highest)
-            .map(|(at, name)| Tick {
-                at,
-                label: if name.is_empty() {
-                    None
-                } else {
-                    Some(name.to_owned())
-                },
-            });
+        let tick = |&at: &f64| Tick::labelled(at, format!("{} %", all_digits(at * 100.0)));
+        let labelled = [0.0].iter().chain(&NAMED_QUANTILES).map(tick);
+        let unlabelled = [0.999_999_9, 0.999_999_99].map(|at| Tick { at, label: None });
+        let ticks = labelled.chain(unlabelled).filter(|tick| tick.at <= highest);
         Scale::new(Spacing::Nines, 0.0, highest, ticks.collect())
     }
 

@@ -6,9 +6,10 @@ use super::footnote::marked_label;
 use super::legend::{Legend, Symbol};
 use super::panel::{Frame, LabelPosition, Panel, Y_NAME_HEIGHT};
 use super::scale::Scale;
-use super::style::{Marker, Paint, REFERENCE_DASH, Role};
-use super::text::{finite, fit, list, three_digits};
+use super::style::{Dot, Marker, Paint, REFERENCE_DASH, Role};
+use super::text::{finite, fit, three_digits};
 use super::{Colour, Heading, Latency, Plot};
+use crate::lists::up_to;
 use crate::number::all_digits;
 
 /// The height of the panel, and of the row above it that labels the highest rate, in pixels.
@@ -46,20 +47,8 @@ pub(crate) fn draw(heading: &Heading, input: &Probes) -> Plot {
     let mut entries = Vec::new();
     for meets in [Some(true), Some(false), None] {
         if points.iter().any(|point| point.meets == meets) {
-            let OutcomeStyle {
-                label,
-                paint,
-                shape,
-                hollow,
-            } = outcome_style(meets);
-            entries.push((
-                Symbol::Marker {
-                    paint,
-                    shape,
-                    hollow,
-                },
-                label.to_owned(),
-            ));
+            let (label, dot) = outcome_style(meets);
+            entries.push((Symbol::Marker(dot), label.to_owned()));
         }
     }
     if points
@@ -114,46 +103,33 @@ pub(crate) fn draw(heading: &Heading, input: &Probes) -> Plot {
         .iter()
         .filter(|point| finite(point.offered_per_s).is_some())
     {
-        let mut style = outcome_style(point.meets);
+        let (outcome, mut dot) = outcome_style(point.meets);
         let y = match point.latency.ms() {
             Some(ms) => panel.pixel_y(ms),
             None if point.latency == Latency::BeyondTimeout => {
-                style.shape = Marker::Up;
-                style.hollow = true;
+                dot = Marker::Up.hollow(dot.paint);
                 top + 6.0
             }
             None => continue,
         };
         let at = (panel.pixel_x(point.offered_per_s), y);
-        canvas.draw_marker(at, style.shape, style.paint, style.hollow, 4.6);
+        canvas.marker(at, dot, 4.6);
         if point.is_marked {
-            canvas.dagger(at, style.paint);
+            canvas.dagger(at, dot.paint);
         }
-        canvas.tooltip(at, format!("{}: {}", describe(point), style.label));
+        canvas.tooltip(at, format!("{}: {outcome}", describe(point)));
     }
     let described: Vec<String> = points.iter().map(describe).collect();
-    alt += &format!(" Probes: {}.", list(&described, 6));
+    alt += &format!(" Probes: {}.", up_to(6, described));
     heading.plot(canvas, alt, &[])
 }
 
-/// The legend label and the marker for a probe's outcome.
-struct OutcomeStyle {
-    label: &'static str,
-    paint: Paint,
-    shape: Marker,
-    hollow: bool,
-}
-
-fn outcome_style(meets: Option<bool>) -> OutcomeStyle {
-    let (label, role, shape) = match meets {
-        Some(true) => ("met the SLO", Role::Data(Colour::Hue(0)), Marker::Circle),
-        Some(false) => ("missed the SLO", Role::Data(Colour::Hue(1)), Marker::Cross),
-        None => ("invalid probe", Role::Axis, Marker::Circle),
-    };
-    OutcomeStyle {
-        label,
-        paint: role.into(),
-        shape,
-        hollow: meets.is_none(),
+/// Returns the legend label and the marker for a probe's outcome.
+fn outcome_style(meets: Option<bool>) -> (&'static str, Dot) {
+    let hue = |index| Role::Data(Colour::Hue(index)).into();
+    match meets {
+        Some(true) => ("met the SLO", Marker::Circle.filled(hue(0))),
+        Some(false) => ("missed the SLO", Marker::Cross.filled(hue(1))),
+        None => ("invalid probe", Marker::Circle.hollow(Role::Axis.into())),
     }
 }

@@ -1,70 +1,105 @@
-//! Two panels below a legend that share the seconds of a run as their horizontal axis.
+//! Panels below each other that share the seconds of a run as their horizontal axis.
 
 use super::Mark;
-use super::canvas::{Canvas, WIDTH};
-use super::legend::Legend;
-use super::panel::{Frame, Panel, X_TICKS_HEIGHT, Y_NAME_HEIGHT};
+use super::canvas::Canvas;
+use super::custom::{Custom, Header};
+use super::panel::{
+    Frame, Panel, SHARED_AXIS_HEIGHT, X_AXIS_HEIGHT, X_TICKS_HEIGHT, Y_NAME_HEIGHT,
+};
 use super::scale::Scale;
+use super::text::float;
 use super::time::Marks;
 
 /// The name of the horizontal axis.
 pub(crate) const SECONDS: &str = "time since measurement start (s)";
 
-/// The canvas and the layout of two stacked panels.
+/// The room between two panels, for the ticks of one and the name of the next.
+const PANEL_GAP: f64 = X_TICKS_HEIGHT + Y_NAME_HEIGHT + 8.0;
+
+/// The canvas and the layout of stacked panels.
 pub(super) struct Stack<'a> {
     pub(super) canvas: Canvas,
     pub(super) marks: Marks<'a>,
-    /// Where the labels of the marks begin. The name of the upper axis is above it.
+    /// Where the labels of the marks begin. The name of the first axis is above it.
     labels_top: f64,
-    frames: [Frame; 2],
-    x: Scale,
+    /// The frame and the horizontal axis of each panel.
+    frames: Vec<(Frame, Scale)>,
 }
 
 impl<'a> Stack<'a> {
-    /// Draws the legend. `sides` has the left and right edges of the panels. The `heights` are
-    /// those of the upper panel, of the name above the lower one, and of the lower one.
+    /// Draws the header. `sides` has the left and right edges of the panels. These have the given
+    /// `heights`, unless the user chose the plot's height.
     pub(super) fn new(
-        legend: &Legend,
+        custom: &Custom,
+        header: &Header,
         sides: Frame,
-        heights: [f64; 3],
+        mut heights: Vec<f64>,
         end_s: f64,
         marks: &'a [Mark],
     ) -> Self {
         let x = Scale::seconds(end_s, 6);
         let time_to_x = |at_s: f64| sides.left + x.fraction_at(at_s) * (sides.right - sides.left);
-        let marks = Marks::new(marks, time_to_x, x.high(), WIDTH, None);
-        let labels_top = legend.height + Y_NAME_HEIGHT + 4.0;
-        let frame = |top: f64, height: f64| Frame {
-            top,
-            bottom: top + height,
-            ..sides
+        let marks = Marks::new(marks, time_to_x, x.high(), header.width, custom.event_rows);
+        let labels_top = header.height() + Y_NAME_HEIGHT + 4.0;
+        let mut top = labels_top + marks.height;
+        let count = heights.len();
+        let reserved_with = |gap: f64| top + float(count - 1) * gap + X_AXIS_HEIGHT;
+        let shares_axis = custom.is_short_of_height(reserved_with(PANEL_GAP), count);
+        let gap = if shares_axis {
+            SHARED_AXIS_HEIGHT + Y_NAME_HEIGHT
+        } else {
+            PANEL_GAP
         };
-        let [upper_height, name_height, lower_height] = heights;
-        let upper = frame(labels_top + marks.height, upper_height);
-        let lower = frame(
-            upper.bottom + X_TICKS_HEIGHT + name_height + 8.0,
-            lower_height,
-        );
-        let canvas = legend.canvas(lower.bottom);
+        let reserved = reserved_with(gap);
+        if let Some(height) = custom.panel_height(reserved, count) {
+            heights.fill(height);
+        }
+        let mut frames = Vec::new();
+        for (index, height) in heights.iter().enumerate() {
+            let mut x = x.clone();
+            if shares_axis && index + 1 < count {
+                x.remove_labels();
+            }
+            let bottom = top + height;
+            frames.push((
+                Frame {
+                    top,
+                    bottom,
+                    ..sides
+                },
+                x,
+            ));
+            top = bottom + gap;
+        }
         Stack {
-            canvas,
+            canvas: header.canvas(reserved + heights.iter().sum::<f64>()),
             marks,
             labels_top,
-            frames: [upper, lower],
-            x,
+            frames,
         }
     }
 
-    /// Returns the panels without drawing anything.
-    pub(super) fn panels(&self, [upper, lower]: [Scale; 2]) -> [Panel<'_>; 2] {
-        [(self.frames[0], upper), (self.frames[1], lower)]
-            .map(|(frame, y)| Panel::new(&self.canvas, frame, self.x.clone(), y))
+    /// Returns the panel with this index, without drawing anything.
+    pub(super) fn panel(&self, index: usize, y: Scale) -> Panel<'_> {
+        let (frame, x) = self.frames[index].clone();
+        Panel::new(&self.canvas, frame, x, y)
     }
 
-    /// Draws the axes of both panels with these names, and the marks.
-    pub(super) fn axes(&self, [upper, lower]: &[Panel<'_>; 2], names: [&str; 2]) {
-        upper.axes_below(self.labels_top, None, names[0]);
-        lower.axes(Some(SECONDS), names[1]);
-        self.marks.draw(&self.canvas, &[upper, lower]);
+    /// Draws the marks, and the axes of all panels, each with its vertical scale and name.
+    pub(super) fn draw_panels(&self, x_name: &str, y_axes: Vec<(Scale, String)>) -> Vec<Panel<'_>> {
+        let mut panels = Vec::new();
+        for (index, (y, y_name)) in y_axes.into_iter().enumerate() {
+            let panel = self.panel(index, y);
+            let top = if index == 0 {
+                self.labels_top
+            } else {
+                panel.frame.top
+            };
+            let is_last = index + 1 == self.frames.len();
+            panel.axes_below(top, is_last.then_some(x_name), &y_name);
+            panels.push(panel);
+        }
+        self.marks.draw(&self.canvas, &panels);
+        panels
     }
 }

@@ -4,16 +4,15 @@
 //! log write runs while the entry is replicated: it delays the commit only if the leader's vote was
 //! needed. It therefore has a thin bar of its own below, which starts with the commit.
 
-use super::canvas::{WIDTH, line};
+use super::canvas::WIDTH;
 use super::drawing::Anchor;
 use super::legend::{Legend, Symbol};
 use super::panel::{Frame, Panel};
 use super::scale::Scale;
-use super::style::{Paint, Role};
-use super::text::{
-    FontStyle, LINE_HEIGHT, decimal, finite, fit, float, list, three_digits, width, wrap,
-};
+use super::style::{Area, Paint, Role};
+use super::text::{FontStyle, LINE_HEIGHT, decimal, finite, fit, float, three_digits, width, wrap};
 use super::{Colour, Heading, Plot};
+use crate::lists::up_to;
 
 /// The mean times of a configuration's writes, in milliseconds. Means can be added up, unlike
 /// medians and percentiles.
@@ -33,40 +32,17 @@ pub(crate) struct StageMeans {
 /// The height of a configuration with a short label: its label, the bar, the thin bar and a gap.
 const LANE_HEIGHT: f64 = 74.0;
 
-#[derive(Clone, Copy)]
-struct StageStyle {
-    name: &'static str,
-    fill: Paint,
-    outline: Paint,
-}
-
-/// Returns the style of each stage. The fills also differ in lightness.
-fn stage_styles() -> [StageStyle; 4] {
+/// Returns the name and the style of each stage. The fills also differ in lightness.
+fn stage_styles() -> [(&'static str, Area); 4] {
     let ink = Paint::from(Role::Ink);
     // These hues are late in the palette, so they rarely clash with the colour of a workload.
     let blue = Paint::from(Role::Data(Colour::Hue(4)));
     let pink = Paint::from(Role::Data(Colour::Hue(3)));
     [
-        StageStyle {
-            name: "queueing",
-            fill: blue.faint(0.18),
-            outline: blue,
-        },
-        StageStyle {
-            name: "commit (proposal to commit)",
-            fill: blue,
-            outline: blue,
-        },
-        StageStyle {
-            name: "apply",
-            fill: ink.faint(0.0),
-            outline: ink,
-        },
-        StageStyle {
-            name: "leader's log write (overlaps the commit)",
-            fill: pink.faint(0.45),
-            outline: pink,
-        },
+        ("queueing", blue.area(0.18)),
+        ("commit (proposal to commit)", blue.area(1.0)),
+        ("apply", ink.area(0.0)),
+        ("leader's log write (overlaps the commit)", pink.area(0.45)),
     ]
 }
 
@@ -111,17 +87,8 @@ pub(crate) fn draw(heading: &Heading, configurations: &[StageMeans]) -> Plot {
         [configuration.sequential_ms(), log_write_end_ms]
     });
     let x = Scale::linear(ends, 5);
-    let entries: Vec<(Symbol, String)> = stage_styles()
-        .into_iter()
-        .map(
-            |StageStyle {
-                 name,
-                 fill,
-                 outline,
-             }| (Symbol::Area { fill, outline }, name.to_owned()),
-        )
-        .collect();
-    let legend = Legend::new(entries);
+    let entries = stage_styles().map(|(name, area)| (Symbol::Area(area), name.to_owned()));
+    let legend = Legend::new(entries.into());
 
     let heading_y = legend.height + 14.0;
     let top = heading_y + 12.0;
@@ -169,16 +136,11 @@ fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
     let sum_y = top + 17.0;
     canvas.text((WIDTH - 8.0, sum_y), &sum_text, Anchor::End);
     let draw_bar = |from: f64, to: f64, top: f64, height: f64, index: usize| {
-        let StageStyle {
-            name,
-            fill,
-            outline,
-        } = stage_styles()[index];
+        let (name, area) = stage_styles()[index];
         let top_left = (panel.pixel_x(from), top);
         let bottom_right = (panel.pixel_x(to), top + height);
         canvas.rect(top_left, bottom_right, Role::Paper.into());
-        canvas.rect(top_left, bottom_right, fill);
-        canvas.draw_rect(top_left, bottom_right, line(outline, 1.3));
+        canvas.area(top_left, bottom_right, area, 1.3);
         canvas.tooltip_within(
             top_left,
             bottom_right,
@@ -250,6 +212,6 @@ fn alt(configurations: &[StageMeans]) -> String {
     if described.is_empty() {
         return "Mean time of a write's stages: no data.".to_owned();
     }
-    let described = list(&described, 8);
+    let described = up_to(8, described);
     format!("Mean time of a write in each stage. {described}.")
 }

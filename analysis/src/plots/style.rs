@@ -207,10 +207,34 @@ impl Paint {
         Paint { opacity, ..self }
     }
 
+    /// Returns an area with this outline, and a fill of the same colour.
+    pub(super) fn area(self, opacity: f64) -> Area {
+        Area {
+            fill: self.faint(opacity),
+            outline: self,
+        }
+    }
+
     /// Returns the lengths of dashes and gaps, in pixels; none for solid lines.
     pub(super) fn dashes(self) -> &'static [u8] {
         DASHES.get(usize::from(self.dash)).copied().unwrap_or(&[])
     }
+}
+
+/// The fill and the outline of a rectangle.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Area {
+    pub(super) fill: Paint,
+    pub(super) outline: Paint,
+}
+
+/// The style of a marker.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Dot {
+    pub(super) shape: Marker,
+    pub(super) paint: Paint,
+    /// Whether it is filled with the colour of the page.
+    pub(super) is_hollow: bool,
 }
 
 /// The shapes of markers, which distinguish series without colour.
@@ -222,6 +246,23 @@ pub(super) enum Marker {
     Diamond,
     Down,
     Cross,
+}
+
+impl Marker {
+    pub(super) fn filled(self, paint: Paint) -> Dot {
+        Dot {
+            shape: self,
+            paint,
+            is_hollow: false,
+        }
+    }
+
+    pub(super) fn hollow(self, paint: Paint) -> Dot {
+        Dot {
+            is_hollow: true,
+            ..self.filled(paint)
+        }
+    }
 }
 
 const SHAPES: &[Marker] = Marker::VARIANTS;

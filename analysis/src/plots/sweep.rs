@@ -11,11 +11,9 @@ use super::names::{self, MAX_NAME_WIDTH};
 use super::panel::{Frame, LabelPosition, Panel};
 use super::scale::{Scale, grows_geometrically};
 use super::style::{Marker, Paint, REFERENCE_DASH, Role, SeriesStyle, series_styles};
-use super::text::{
-    FontStyle, LINE_HEIGHT, finite, fit, float, labelled, list, width, with_interval,
-};
+use super::text::{FontStyle, LINE_HEIGHT, finite, fit, float, labelled, width, with_interval};
 use super::{Colour, Heading, Plot};
-use crate::lists::text_if;
+use crate::lists::{text_if, up_to};
 use crate::number::Number;
 use layout::Layout;
 
@@ -304,49 +302,45 @@ pub(crate) fn draw_custom(input: &Sweep, custom: &Custom) -> Plot {
     input.heading.plot_drawing(drawing, alt(input), &caption)
 }
 
+fn has_intervals(input: &Sweep) -> bool {
+    input.points().flat_map(Point::ci_bounds).next().is_some()
+}
+
 fn has_trials(input: &Sweep) -> bool {
     input.points().any(|point| point.trials.len() > 1)
 }
 
-/// Counts the trials that are not drawn, because they lie beyond the vertical axis of their panel.
-fn clipped_trials(input: &Sweep, custom: &Custom) -> usize {
+/// Counts the `values` of all points that lie beyond the vertical axis of their panel.
+fn beyond_axis(input: &Sweep, custom: &Custom, values: fn(&Point) -> Vec<f64>) -> usize {
     let mut count = 0;
     for quantity in &input.quantities {
         let y = input.y_scale(&quantity.axis, custom);
-        let trials = quantity.all_points().flat_map(|point| &point.trials);
-        count += trials.filter(|trial| !y.contains(**trial)).count();
+        let values = quantity.all_points().flat_map(values);
+        count += values.filter(|value| !y.contains(*value)).count();
     }
     count
 }
 
 fn legend_entries(input: &Sweep, styles: &[SeriesStyle], custom: &Custom) -> Vec<(Symbol, String)> {
     let symbol = |style: &SeriesStyle| {
-        if !input.bars {
-            return Symbol::series(*style);
+        if input.bars {
+            Symbol::Area(style.line.solid().area(BAR_OPACITY))
+        } else {
+            Symbol::series(*style)
         }
-        let outline = style.line.solid();
-        let fill = outline.faint(BAR_OPACITY);
-        Symbol::Area { fill, outline }
     };
     let labels = input.series.iter().map(|(label, _)| label.clone());
     let mut entries: Vec<_> = styles.iter().map(symbol).zip(labels).collect();
-    if input
-        .points()
-        .any(|point| point.ci_bounds().next().is_some())
-    {
+    if has_intervals(input) {
         entries.push((Symbol::Whisker, "95 % CI".to_owned()));
     }
     if has_trials(input) {
-        let symbol = Symbol::Marker {
-            paint: Paint::from(Role::Axis).faint(0.55),
-            shape: Marker::Circle,
-            hollow: false,
-        };
-        let label = match clipped_trials(input, custom) {
+        let dot = Marker::Circle.filled(Paint::from(Role::Axis).faint(0.55));
+        let label = match beyond_axis(input, custom, |point| point.trials.clone()) {
             0 => "individual trials".to_owned(),
             count => format!("individual trials ({count} beyond the axis)"),
         };
-        entries.push((symbol, label));
+        entries.push((Symbol::Marker(dot), label));
     }
     if input.points().any(Point::beyond_timeout) {
         entries.push((Symbol::beyond_timeout(), "at the top: >timeout".to_owned()));
@@ -365,13 +359,8 @@ fn legend_entries(input: &Sweep, styles: &[SeriesStyle], custom: &Custom) -> Vec
 pub(super) const BAR_OPACITY: f64 = 0.45;
 
 fn caption(input: &Sweep, custom: &Custom) -> Vec<String> {
-    let estimates: Vec<DrawnEstimate> = input
-        .points()
-        .filter(|point| !point.is_lower_bound())
-        .filter_map(Point::estimate)
-        .collect();
     let mut sentences = Vec::new();
-    if estimates.iter().any(|estimate| estimate.interval.is_some()) {
+    if has_intervals(input) {
         sentences.push("Error bars are 95 % CIs.");
     }
     if has_clipped_interval(input, custom) {
@@ -387,11 +376,7 @@ fn caption(input: &Sweep, custom: &Custom) -> Vec<String> {
 
 /// Whether a confidence interval extends beyond the vertical axis of its panel.
 pub(crate) fn has_clipped_interval(input: &Sweep, custom: &Custom) -> bool {
-    input.quantities.iter().any(|quantity| {
-        let y = input.y_scale(&quantity.axis, custom);
-        let mut bounds = quantity.all_points().flat_map(Point::ci_bounds);
-        bounds.any(|bound| !y.contains(bound))
-    })
+    beyond_axis(input, custom, |point| point.ci_bounds().collect()) > 0
 }
 
 fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, styles: &[SeriesStyle]) {
@@ -558,7 +543,7 @@ impl SeriesLayout<'_> {
         if point.beyond_timeout() {
             let (x, _) = self.at(point, 0.0);
             let position = (x, self.panel.frame.top + 7.0);
-            canvas.hollow_marker(position, Marker::Up, solid, 6.0);
+            canvas.marker(position, Marker::Up.hollow(solid), 6.0);
             canvas.tooltip(position, (self.tooltip)(point));
             if point.is_marked {
                 canvas.dagger(position, solid);
@@ -571,8 +556,7 @@ impl SeriesLayout<'_> {
         if let Some(bar_width) = self.bar_width {
             let left = x - bar_width / 2.0;
             let bottom_right = (x + bar_width / 2.0, self.panel.pixel_y(0.0));
-            canvas.rect((left, top), bottom_right, solid.faint(BAR_OPACITY));
-            canvas.draw_rect((left, top), bottom_right, line(solid, 1.3));
+            canvas.area((left, top), bottom_right, solid.area(BAR_OPACITY), 1.3);
             canvas.tooltip_within((left, top - 4.0), bottom_right, (self.tooltip)(point));
         }
         if let Some(label) = self.labels.get(point.x_index)
@@ -581,7 +565,7 @@ impl SeriesLayout<'_> {
             draw_point_label(self.panel, (x, top), label);
         }
         if point.is_lower_bound() {
-            canvas.hollow_marker((x, top - 7.0), Marker::Up, solid, 6.0);
+            canvas.marker((x, top - 7.0), Marker::Up.hollow(solid), 6.0);
         }
         let trial_offset = self
             .bar_width
@@ -600,7 +584,7 @@ impl SeriesLayout<'_> {
             .take(100)
         {
             let position = (x + trial_offset, self.panel.pixel_y(*trial));
-            canvas.marker(position, Marker::Circle, dot, 2.3);
+            canvas.marker(position, Marker::Circle.filled(dot), 2.3);
         }
         // A CI that leaves the axis is faint: it would be the longest line, but is the least
         // informative. It must still show on a bar.
@@ -618,9 +602,9 @@ impl SeriesLayout<'_> {
             canvas.path(&[(x - 5.0, end), (x + 5.0, end)], style);
         }
         if point.has_errors() {
-            canvas.hollow_marker((x, top), Marker::Circle, solid, 5.0);
+            canvas.marker((x, top), Marker::Circle.hollow(solid), 5.0);
         } else if self.bar_width.is_none() {
-            canvas.marker((x, top), self.style.shape, solid, 4.6);
+            canvas.marker((x, top), self.style.shape.filled(solid), 4.6);
         }
         if point.is_marked {
             canvas.dagger((x, top), solid);
@@ -669,8 +653,10 @@ fn describe(input: &Sweep, quantity: &Quantity) -> String {
             )
         })
         .collect();
-    let reference_text = format!(" Reference: {}.", list(&ceilings, 6));
-    let ceilings = text_if(!ceilings.is_empty(), reference_text);
+    let ceilings = text_if(
+        !ceilings.is_empty(),
+        format!(" Reference: {}.", up_to(6, ceilings)),
+    );
     let described = format!("{}.{ceilings}", described.join("; "));
     labelled(&quantity.title, &labelled(&quantity.name, &described))
 }

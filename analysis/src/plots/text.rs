@@ -1,6 +1,6 @@
 //! Measures, shortens and formats text for plots.
 
-use crate::lists::{grouped_by, text_if};
+use crate::lists::{grouped_by, text_if, up_to};
 use crate::number::{Number, group};
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -238,22 +238,20 @@ pub(super) fn with_interval(value: f64, interval: Option<(f64, f64)>) -> String 
     format!("{value} [{low}, {high}]")
 }
 
+/// Lists events for an alternative text, with a space before it. It is empty without events.
+pub(super) fn events_sentence(events: Vec<String>, max: usize) -> String {
+    text_if(
+        !events.is_empty(),
+        format!(" Events: {}.", up_to(max, events)),
+    )
+}
+
 /// Puts a label before a text, unless the label is empty.
 pub(super) fn labelled(label: &str, text: &str) -> String {
     match label {
         "" => text.to_owned(),
         label => format!("{label}: {text}"),
     }
-}
-
-/// Joins the first `max_items` items, and adds the number of the others, for example
-/// `a; b; and 3 more`.
-pub(super) fn list(items: &[String], max_items: usize) -> String {
-    let mut text = items[..items.len().min(max_items)].join("; ");
-    if items.len() > max_items {
-        text += &format!("; and {} more", items.len() - max_items);
-    }
-    text
 }
 
 /// Returns a sentence about the series that a plot leaves out, with a space before it. It is empty

@@ -6,9 +6,10 @@ use super::canvas::{Canvas, line};
 use super::drawing::Anchor;
 use super::panel::{Panel, Segments, segments};
 use super::style::{DOTTED, Marker, Paint, REFERENCE_DASH, Role};
-use super::text::{FontStyle, LINE_HEIGHT, finite, fit, float, three_digits, width, wrap};
+use super::text::{
+    FontStyle, LINE_HEIGHT, events_sentence, finite, fit, float, three_digits, width, wrap,
+};
 use super::{Mark, MarkKind};
-use crate::lists::text_if;
 
 /// The maximum number of points of a line, which leaves two pixels for each.
 const MAX_POINTS: f64 = 280.0;
@@ -79,12 +80,7 @@ pub(super) fn in_buckets(
             first_s + 1.0
         };
         let known: Vec<f64> = chunk.iter().filter_map(|(_, value)| *value).collect();
-        let value = if known.is_empty() {
-            None
-        } else {
-            Some(combine(&known))
-        };
-        buckets.push((end_s, value));
+        buckets.push((end_s, (!known.is_empty()).then(|| combine(&known))));
     }
     buckets
 }
@@ -97,17 +93,13 @@ pub(super) fn rate_curve(
     bucket_s: f64,
 ) -> Segments {
     if rates_100ms.is_empty() {
-        return segments(
-            in_buckets(rates_1s, bucket_s, mean).into_iter(),
-            bucket_s * 1.5,
-        );
+        let means = in_buckets(rates_1s, bucket_s, mean);
+        return segments(means.into_iter(), bucket_s * 1.5);
     }
-    segments(
-        rates_100ms
-            .iter()
-            .map(|(at_s, rate)| (at_s + 0.1, Some(*rate))),
-        0.15,
-    )
+    let ends = rates_100ms
+        .iter()
+        .map(|(at_s, rate)| (at_s + 0.1, Some(*rate)));
+    segments(ends, 0.15)
 }
 
 /// The caption for throughput by tenths of a second.
@@ -127,10 +119,20 @@ pub(super) fn maximum(values: &[f64]) -> f64 {
     values.iter().copied().fold(f64::NEG_INFINITY, f64::max)
 }
 
-/// Describes the range and the mean of throughputs. Returns `None` if there are none.
-pub(super) fn describe_rates(rates: &[f64]) -> Option<String> {
+/// Describes the range and the mean of the rates of a [`rate_curve`]; `None` if there are none.
+pub(super) fn describe_rates(
+    rates_1s: impl Iterator<Item = f64>,
+    rates_100ms: &[(f64, f64)],
+) -> Option<String> {
+    let rates: Vec<f64> = match rates_100ms {
+        [] => rates_1s.filter_map(finite).collect(),
+        tenths => tenths
+            .iter()
+            .filter_map(|&(_, rate)| finite(rate))
+            .collect(),
+    };
     let min = rates.iter().copied().reduce(f64::min)?;
-    let [min, max, mean] = [min, maximum(rates), mean(rates)].map(three_digits);
+    let [min, max, mean] = [min, maximum(&rates), mean(&rates)].map(three_digits);
     Some(format!("{min} to {max} ops/s, mean {mean}"))
 }
 
@@ -272,7 +274,7 @@ impl<'a> Marks<'a> {
     }
 
     /// Draws lines through all panels, and the labels above the first one.
-    pub(super) fn draw(&self, canvas: &Canvas, panels: &[&Panel]) {
+    pub(super) fn draw(&self, canvas: &Canvas, panels: &[Panel]) {
         let Some(first) = panels.first() else { return };
         let labels_top = first.frame.top - self.height;
         for (mark, label) in self.marks.iter().zip(&self.labels) {
@@ -302,7 +304,7 @@ impl<'a> Marks<'a> {
             };
             let x = first.pixel_x(mark.at_s);
             let y = labels_top + row * ROW_HEIGHT + 8.0;
-            canvas.marker((x, y), shape, Role::Ink.into(), 4.6);
+            canvas.marker((x, y), shape.filled(Role::Ink.into()), 4.6);
             // The width of a label is only an estimate, so one on the left ends at its symbol.
             let (text_x, anchor) = if *left < x {
                 (x - 10.0, Anchor::End)
@@ -343,9 +345,8 @@ impl<'a> Marks<'a> {
 
     /// Describes the marks in the alternative text; empty without marks.
     pub(super) fn alt(&self) -> String {
-        let described: Vec<String> = self.marks.iter().map(|mark| mark.with_time()).collect();
-        let text = format!(" Events: {}.", super::text::list(&described, 8));
-        text_if(!described.is_empty(), text)
+        let described = self.marks.iter().map(|mark| mark.with_time());
+        events_sentence(described.collect(), 8)
     }
 }
 

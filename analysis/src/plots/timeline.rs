@@ -2,27 +2,22 @@
 
 use super::custom::{Custom, axis_name};
 use super::legend::{MAX_SERIES, Symbol, series_entries};
-use super::panel::{
-    Frame, Panel, SHARED_AXIS_HEIGHT, Segments, X_AXIS_HEIGHT, X_TICKS_HEIGHT, Y_NAME_HEIGHT,
-    segments, values,
-};
+use super::panel::{Frame, Panel, Segments, segments, values};
 use super::scale::Scale;
 pub(crate) use super::stack::SECONDS;
+use super::stack::Stack;
 use super::style::{Marker, Paint, SeriesStyle, series_styles};
-use super::text::{finite, float, list, not_drawn, three_digits};
+use super::text::{float, not_drawn, three_digits};
 use super::time::{
     Marks, SECONDS_CAPTION, TENTHS_CAPTION, TimeAxis, describe_rates, in_buckets, maximum,
     rate_curve,
 };
 use super::{Colour, Drawing, Heading, Latency, Mark, MarkKind, Plot};
-use crate::lists::{capitalized, text_if};
+use crate::lists::{capitalized, text_if, up_to};
 use crate::number::all_digits;
 
 /// The height of a panel, in pixels.
 const HEIGHT: f64 = 170.0;
-
-/// The room between two panels, for the ticks of one and the name of the next.
-const PANEL_GAP: f64 = X_TICKS_HEIGHT + Y_NAME_HEIGHT + 8.0;
 
 /// A segment may begin this long before a fault: the resolution of the throughput.
 const RESOLUTION_S: f64 = 0.1;
@@ -104,6 +99,7 @@ pub(crate) struct Axes {
 }
 
 /// The curves of a panel, one for each series.
+#[derive(Default)]
 pub(crate) struct Curves {
     pub(crate) lines: Vec<Segments>,
     /// The times at which a percentile is beyond the timeout.
@@ -113,14 +109,6 @@ pub(crate) struct Curves {
     /// Whether [`BREAK_NOTE`] applies.
     pub(crate) breaks_at_event: bool,
     unit: &'static str,
-}
-
-/// The curve of one series.
-#[derive(Default)]
-struct Curve {
-    line: Segments,
-    timeouts_s: Vec<f64>,
-    omits_outage: bool,
 }
 
 impl TimelinePlot {
@@ -146,30 +134,19 @@ impl TimelinePlot {
 
     pub(crate) fn curves(&self, quantity: Quantity) -> Curves {
         let bucket_s = self.time_axis().bucket_s;
-        let curve = |series| match quantity {
-            Quantity::Throughput => throughput(series, bucket_s),
-            Quantity::P50 => latency(series, bucket_s, |second| second.p50),
-            Quantity::P99 => latency(series, bucket_s, |second| second.p99),
-            Quantity::Max => latency(series, bucket_s, |second| second.max),
-        };
-        let curves: Vec<Curve> = self.shown().iter().map(curve).collect();
-        let omits_outage = curves.iter().any(|curve| curve.omits_outage);
-        let parts = curves
-            .into_iter()
-            .map(|curve| (curve.line, curve.timeouts_s));
-        let (lines, timeouts_s): (Vec<Segments>, _) = parts.unzip();
-        let split = split_at_faults(&lines, &self.marks);
-        Curves {
-            breaks_at_event: split != lines,
-            lines: split,
-            timeouts_s,
-            omits_outage,
-            unit: if quantity == Quantity::Throughput {
-                "ops/s"
-            } else {
-                "ms"
-            },
+        let mut curves = Curves::default();
+        for series in self.shown() {
+            match quantity {
+                Quantity::Throughput => curves.add_throughput(series, bucket_s),
+                Quantity::P50 => curves.add_latency(series, bucket_s, |second| second.p50),
+                Quantity::P99 => curves.add_latency(series, bucket_s, |second| second.p99),
+                Quantity::Max => curves.add_latency(series, bucket_s, |second| second.max),
+            }
         }
+        let split = split_at_faults(&curves.lines, &self.marks);
+        curves.breaks_at_event = split != curves.lines;
+        curves.lines = split;
+        curves
     }
 }
 
@@ -180,6 +157,45 @@ impl Curves {
         let counts =
             curves.map(|(line, timeouts_s)| line.iter().flatten().count() + timeouts_s.len());
         counts.max().unwrap_or(0)
+    }
+
+    fn add_throughput(&mut self, series: &Series, bucket_s: f64) {
+        let seconds = series.seconds.iter();
+        let rates = seconds.map(|second| (second.at_s, second.ops_per_s));
+        self.lines.push(rate_curve(rates, &series.tenths, bucket_s));
+        self.timeouts_s.push(Vec::new());
+        self.unit = "ops/s";
+    }
+
+    /// Adds the curve of a percentile, and the ends of buckets in which it is beyond the timeout.
+    fn add_latency(&mut self, series: &Series, bucket_s: f64, percentile: fn(&Second) -> Latency) {
+        let buckets = |value: fn(Latency) -> Option<f64>| {
+            let seconds = series.seconds.iter();
+            let points = seconds.map(|second| (second.at_s, value(percentile(second))));
+            in_buckets(points, bucket_s, maximum)
+        };
+        // A bucket gets a value only if one of its seconds is beyond the timeout.
+        let timeouts = buckets(|latency| match latency {
+            Latency::BeyondTimeout => Some(1.0),
+            Latency::Ms(_) | Latency::Unknown => None,
+        });
+        let timeouts_s: Vec<f64> = timeouts
+            .into_iter()
+            .filter(|(_, timeout)| timeout.is_some())
+            .map(|(at_s, _)| at_s)
+            .collect();
+        // In a bucket with a timeout, the largest known value is not the worst one.
+        let mut known = buckets(Latency::ms);
+        known.retain(|(at_s, _)| !timeouts_s.contains(at_s));
+        let count_with_outages = known.len();
+        known.retain(|&(at_s, ms)| {
+            let mut outages = series.outages.iter();
+            !ms.is_some_and(|ms| outages.any(|outage| outage.exceeds(at_s, ms)))
+        });
+        self.omits_outage |= known.len() < count_with_outages;
+        self.lines.push(segments(known.into_iter(), bucket_s * 1.5));
+        self.timeouts_s.push(timeouts_s);
+        self.unit = "ms";
     }
 
     fn has_timeouts(&self) -> bool {
@@ -254,63 +270,20 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
     let header = custom.header(entries);
 
     let TimeAxis { bucket_s, end_s } = input.time_axis();
-    let x = Scale::seconds(end_s, 6);
-    let sides = Frame::column(
-        &scales.iter().collect::<Vec<_>>(),
-        0.0,
-        0.0,
-        0.0,
-        header.width,
-    );
-    let time_to_x = |at_s: f64| sides.left + x.fraction_at(at_s) * (sides.right - sides.left);
-    let marks = Marks::new(
-        &input.marks,
-        time_to_x,
-        x.high(),
-        header.width,
-        custom.event_rows,
-    );
-    let labels_top = header.height() + Y_NAME_HEIGHT + 4.0;
-    let panel_count = scales.len();
-    let reserved_with =
-        |gap: f64| labels_top + marks.height + float(panel_count - 1) * gap + X_AXIS_HEIGHT;
-    let shares_axis = custom.is_short_of_height(reserved_with(PANEL_GAP), panel_count);
-    let gap = if shares_axis {
-        SHARED_AXIS_HEIGHT + Y_NAME_HEIGHT
-    } else {
-        PANEL_GAP
-    };
-    let reserved = reserved_with(gap);
-    let height = custom.panel_height(reserved, panel_count).unwrap_or(HEIGHT);
-    let canvas = header.canvas(reserved + float(panel_count) * height);
-
-    let mut panels = Vec::new();
-    for (index, y) in scales.into_iter().enumerate() {
-        let top = labels_top + marks.height + float(index) * (height + gap);
-        let frame = Frame {
-            top,
-            bottom: top + height,
-            ..sides
-        };
-        let (_, name) = &axes.panels[index];
-        let y_name = axis_name(name, &y, header.width - 4.0);
-        let x_name = if index + 1 == panel_count {
-            Some(axes.x.as_str())
-        } else {
-            None
-        };
-        let mut panel = Panel::new(&canvas, frame, x.clone(), y);
-        if shares_axis && x_name.is_none() {
-            panel.x.remove_labels();
-        }
-        panel.axes_below(if index == 0 { labels_top } else { top }, x_name, &y_name);
-        panels.push(panel);
-    }
-    marks.draw(&canvas, &panels.iter().collect::<Vec<_>>());
+    let all_scales: Vec<&Scale> = scales.iter().collect();
+    let sides = Frame::column(&all_scales, 0.0, 0.0, 0.0, header.width);
+    let heights = vec![HEIGHT; scales.len()];
+    let stack = Stack::new(custom, &header, sides, heights, end_s, &input.marks);
+    let y_axes = scales.into_iter().zip(&axes.panels).map(|(y, (_, name))| {
+        let name = axis_name(name, &y, header.width - 4.0);
+        (y, name)
+    });
+    let panels = stack.draw_panels(&axes.x, y_axes.collect());
     for (panel_curves, panel) in curves.iter().zip(&panels) {
         panel_curves.draw(panel, input.shown(), &styles);
     }
 
+    let Stack { canvas, marks, .. } = stack;
     let mut caption = caption(input, &marks, bucket_s, has_timeouts);
     if curves.iter().any(|curves| curves.omits_outage) {
         caption.push(OUTAGE_NOTE.to_owned());
@@ -321,7 +294,7 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
     let alt = if custom.is_standalone {
         format!("{}.{}", input.heading.title, marks.alt())
     } else {
-        alt(input.shown(), input.series.len(), &marks, bucket_s)
+        alt(input, &marks, bucket_s)
     };
     let drawing = Drawing {
         unlabelled_events: marks.unlabelled(),
@@ -357,7 +330,7 @@ fn draw_beyond_timeout(panel: &Panel, timeouts_s: &[f64], paint: Paint, occupied
         drawn_x.push(x);
         let y_offset = float(row.min(9)) * 12.0;
         let position = (x, panel.frame.top + 7.0 + y_offset);
-        panel.canvas.hollow_marker(position, Marker::Up, paint, 5.0);
+        panel.canvas.marker(position, Marker::Up.hollow(paint), 5.0);
     }
     occupied_x.append(&mut drawn_x);
 }
@@ -396,63 +369,14 @@ fn caption(input: &TimelinePlot, marks: &Marks, bucket_s: f64, has_timeouts: boo
     caption
 }
 
-fn throughput(series: &Series, bucket_s: f64) -> Curve {
-    let seconds = series
-        .seconds
-        .iter()
-        .map(|second| (second.at_s, second.ops_per_s));
-    Curve {
-        line: rate_curve(seconds, &series.tenths, bucket_s),
-        ..Curve::default()
-    }
-}
-
-/// Returns the curve of a percentile, and the ends of buckets in which it is beyond the timeout.
-fn latency(series: &Series, bucket_s: f64, percentile: fn(&Second) -> Latency) -> Curve {
-    let buckets = |value: fn(Latency) -> Option<f64>| {
-        let seconds = series.seconds.iter();
-        let points = seconds.map(|second| (second.at_s, value(percentile(second))));
-        in_buckets(points, bucket_s, maximum)
-    };
-    // A bucket gets a value only if one of its seconds is beyond the timeout.
-    let timeouts = buckets(|latency| match latency {
-        Latency::BeyondTimeout => Some(1.0),
-        Latency::Ms(_) | Latency::Unknown => None,
-    });
-    let timeouts_s: Vec<f64> = timeouts
-        .into_iter()
-        .filter(|(_, timeout)| timeout.is_some())
-        .map(|(at_s, _)| at_s)
-        .collect();
-    // In a bucket with a timeout, the largest known value is not the worst one.
-    let mut known = buckets(Latency::ms);
-    known.retain(|(at_s, _)| !timeouts_s.contains(at_s));
-    let count_with_outages = known.len();
-    known.retain(|&(at_s, ms)| {
-        let mut outages = series.outages.iter();
-        !ms.is_some_and(|ms| outages.any(|outage| outage.exceeds(at_s, ms)))
-    });
-    Curve {
-        omits_outage: known.len() < count_with_outages,
-        line: segments(known.into_iter(), bucket_s * 1.5),
-        timeouts_s,
-    }
-}
-
 fn describe(series: &Series, bucket_s: f64) -> String {
-    let seconds = series.seconds.iter();
-    let seconds = seconds.filter_map(|second| finite(second.ops_per_s?));
-    let tenths = series.tenths.iter().filter_map(|&(_, rate)| finite(rate));
-    let ops: Vec<f64> = match series.tenths.as_slice() {
-        [] => seconds.collect(),
-        _ => tenths.collect(),
-    };
-    let p99 = latency(series, bucket_s, |second| second.p99);
-    let Some(rates) = describe_rates(&ops) else {
+    let seconds = series.seconds.iter().filter_map(|second| second.ops_per_s);
+    let mut p99 = Curves::default();
+    p99.add_latency(series, bucket_s, |second| second.p99);
+    let Some(rates) = describe_rates(seconds, &series.tenths) else {
         return format!("{}: no throughput data", series.label);
     };
-    let p99_ms = p99.line.iter().flatten().map(|&(_, ms)| ms);
-    let worst = match p99_ms.reduce(f64::max) {
+    let worst = match values(&p99.lines).reduce(f64::max) {
         Some(ms) => format!(
             "worst 1 s p99 {} ms{}",
             three_digits(ms),
@@ -463,14 +387,15 @@ fn describe(series: &Series, bucket_s: f64) -> String {
     format!("{}: {rates}, {worst}", series.label)
 }
 
-fn alt(shown: &[Series], total: usize, marks: &Marks, bucket_s: f64) -> String {
+fn alt(input: &TimelinePlot, marks: &Marks, bucket_s: f64) -> String {
+    let shown = input.shown();
     let described = shown.iter().map(|series| describe(series, bucket_s));
     let described: Vec<String> = described.collect();
     if described.is_empty() {
         return format!("Throughput and p99 over time: no data.{}", marks.alt());
     }
-    let left_out = not_drawn(total - shown.len());
-    let described = list(&described, 6);
+    let left_out = not_drawn(input.series.len() - shown.len());
+    let described = up_to(6, described);
     let marks = marks.alt();
     let subject = subject(shown);
     format!("{subject} during a run. {described}.{marks}{left_out}")

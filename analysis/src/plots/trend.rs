@@ -6,9 +6,9 @@ use super::panel::{Frame, Panel, X_AXIS_HEIGHT, X_TICKS_HEIGHT, Y_NAME_HEIGHT, s
 use super::scale::Scale;
 use super::style::{Colour, SeriesStyle, series_styles};
 use super::sweep::DrawnEstimate;
-use super::text::{float, list, not_drawn, three_digits, width, with_interval};
+use super::text::{float, not_drawn, three_digits, width, with_interval};
 use super::{Heading, MAX_LINES, Plot};
-use crate::lists::{even_chunks, present};
+use crate::lists::{even_chunks, present, up_to};
 
 /// The data for the plot of a trend.
 #[derive(Clone, Debug, Default)]
@@ -222,7 +222,7 @@ fn draw_series(
         }
         panel
             .canvas
-            .marker(at(x, change.value), style.shape, paint, 4.2);
+            .marker(at(x, change.value), style.shape.filled(paint), 4.2);
         let tooltip = format!(
             "{label}: {} %",
             with_interval(change.value, change.interval)
@@ -260,7 +260,7 @@ fn alt(input: &TrendPlot, shown: &[Series]) -> String {
         first.name,
         last.name,
         input.measurements.len(),
-        list(&described, 6)
+        up_to(6, described)
     )
 }
 
