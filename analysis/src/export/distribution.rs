@@ -19,21 +19,16 @@ pub(super) struct Distribution {
     /// Buckets by their highest value.
     buckets: BTreeMap<u64, Bucket>,
     count: u64,
-    /// The precision of the merged histograms.
-    precision: Precision,
+    /// The most significant digits of the merged histograms.
+    digits: u8,
+    /// Their most buckets in HdrHistogram's sense, each of which covers a power of two.
+    doublings: u8,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Bucket {
     middle: u64,
     count: u64,
-}
-
-/// The precision of a histogram.
-#[derive(Clone, Copy, Debug, Default)]
-struct Precision {
-    digits: u8,
-    buckets: u8,
 }
 
 impl Distribution {
@@ -63,7 +58,8 @@ impl Distribution {
     /// Returns an empty distribution with the precision of `histogram`.
     fn empty_like(histogram: &Histogram<u64>) -> Distribution {
         Distribution {
-            precision: Precision::from_histogram(histogram),
+            digits: histogram.sigfig(),
+            doublings: histogram.buckets(),
             ..Distribution::default()
         }
     }
@@ -80,8 +76,8 @@ impl Distribution {
         for (highest, bucket) in &other.buckets {
             self.add_to_bucket(*highest, bucket.middle, bucket.count);
         }
-        self.precision.digits = self.precision.digits.max(other.precision.digits);
-        self.precision.buckets = self.precision.buckets.max(other.precision.buckets);
+        self.digits = self.digits.max(other.digits);
+        self.doublings = self.doublings.max(other.doublings);
     }
 
     pub(super) fn count(&self) -> u64 {
@@ -107,7 +103,7 @@ impl Distribution {
             "{:>12} {:>14} {:>10} {:>14}\n\n",
             "Value", "Percentile", "TotalCount", "1/(1-Percentile)"
         );
-        let digits = usize::from(self.precision.digits);
+        let digits = usize::from(self.digits);
         let scaled = |value: f64| format!("{:12.digits$}", value / unit);
         self.each_step(|value, percentile, total| {
             let quantile = percentile / 100.0;
@@ -118,6 +114,8 @@ impl Distribution {
                 writeln!(text)
             };
         });
+        // The smallest power of two that can distinguish the digits in each half of a bucket.
+        let sub_buckets = (2 * 10_u64.saturating_pow(self.digits.into())).next_power_of_two();
         let (mean, deviation) = self.mean_and_deviation();
         let _ = write!(
             text,
@@ -128,8 +126,8 @@ impl Distribution {
             scaled(deviation),
             scaled(self.max() as f64),
             self.count,
-            self.precision.buckets,
-            self.precision.sub_buckets(),
+            self.doublings,
+            sub_buckets,
         );
         if missing > 0 {
             let _ = writeln!(
@@ -181,20 +179,6 @@ impl Distribution {
         let mean = buckets().map(|(middle, count)| middle * count).sum::<f64>() / count;
         let squares = buckets().map(|(middle, count)| (middle - mean).powi(2) * count);
         (mean, (squares.sum::<f64>() / count).sqrt())
-    }
-}
-
-impl Precision {
-    fn from_histogram(histogram: &Histogram<u64>) -> Precision {
-        Precision {
-            digits: histogram.sigfig(),
-            buckets: histogram.buckets(),
-        }
-    }
-
-    /// The smallest power of two that can distinguish this many digits in each half of a bucket.
-    fn sub_buckets(self) -> u64 {
-        (2 * 10_u64.saturating_pow(self.digits.into())).next_power_of_two()
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use telegraft_formats::results::{Hlog, Latencies, SERVICE_SUFFIX};
+use telegraft_formats::results::{Hlog, SERVICE_SUFFIX};
 
 use super::distribution::Distribution;
 use crate::groups::group::{Group, groups};
@@ -110,7 +110,8 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
     };
     for run in &data.runs {
         for (tag, latencies) in &run.latencies {
-            let text = distribution(latencies).text(US_PER_MS, count_without_latency(&[run], tag));
+            let missing = count_without_latency(&[run], tag);
+            let text = Distribution::from_buckets(latencies.buckets()).text(US_PER_MS, missing);
             write("runs", &run.name, tag, text)?;
         }
     }
@@ -120,15 +121,11 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
             runs.retain(|run| run.latencies.contains_key(tag));
             let mut sum = Distribution::default();
             for run in &runs {
-                sum.merge(&distribution(&run.latencies[tag]));
+                sum.merge(&Distribution::from_buckets(run.latencies[tag].buckets()));
             }
             let name = format!("{}-{}", group.config().workload, group.system());
-            write(
-                "pooled",
-                &name,
-                tag,
-                sum.text(US_PER_MS, count_without_latency(&runs, tag)),
-            )?;
+            let text = sum.text(US_PER_MS, count_without_latency(&runs, tag));
+            write("pooled", &name, tag, text)?;
         }
     }
     Ok(Exported { files, problems })
@@ -164,10 +161,6 @@ pub fn hdr_percentiles_of_log(path: &Path) -> Result<LogDistributions, AnalysisE
         tags: tags.into_iter().map(tag).collect(),
         problems,
     })
-}
-
-fn distribution(latencies: &Latencies) -> Distribution {
-    Distribution::from_buckets(latencies.buckets())
 }
 
 /// Returns all tags of the trials.

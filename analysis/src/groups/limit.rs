@@ -277,7 +277,7 @@ mod tests {
                 replica,
                 ..ClusterRow::default()
             };
-            rows.add(replica, &row, run.config());
+            rows.add(replica, row, run.config());
             run.stages.push(StageRow {
                 schema_version: 1,
                 run_id: String::new(),

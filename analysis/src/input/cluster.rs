@@ -73,40 +73,18 @@ struct Batch {
     wake_ups: Option<f64>,
 }
 
-/// The consensus actor's columns in one row of `cluster.csv`.
-#[derive(Clone, Copy, Debug)]
-struct ActorSample {
-    depth: Option<f64>,
-    batch: Option<f64>,
-    wake_ups_per_s: Option<f64>,
-    refusals: Option<f64>,
-    heartbeat_ms: Option<f64>,
-}
-
-impl ActorSample {
-    fn from_row(row: &ClusterRow) -> ActorSample {
-        ActorSample {
-            depth: row.mailbox_depth_p99.map(|depth| depth as f64),
-            batch: row.batch_mean,
-            wake_ups_per_s: row.wake_ups_per_s,
-            refusals: row.refusals_per_s,
-            heartbeat_ms: row.heartbeat_p99_us.map(|us| us as f64 / 1e3),
-        }
-    }
-}
-
 impl ActorMetrics {
-    fn add(&mut self, leader: &SampleColumns) {
-        let sample = leader.actor;
-        let interval = leader.interval;
-        self.depth = max_known(self.depth, sample.depth);
-        if let Some(mean) = sample.batch {
-            let wake_ups = sample.wake_ups_per_s.map(|rate| rate * interval.elapsed_s);
+    fn add(&mut self, leader: &Scrape) {
+        let Scrape { row, interval, .. } = leader;
+        self.depth = max_known(self.depth, row.mailbox_depth_p99.map(|depth| depth as f64));
+        if let Some(mean) = row.batch_mean {
+            let wake_ups = row.wake_ups_per_s.map(|rate| rate * interval.elapsed_s);
             self.batches.push(Batch { mean, wake_ups });
         }
-        self.refusals.add(interval, sample.refusals);
-        self.fsyncs.add(interval, leader.fdatasyncs);
-        self.heartbeat_ms = max_known(self.heartbeat_ms, sample.heartbeat_ms);
+        self.refusals.add(*interval, row.refusals_per_s);
+        self.fsyncs.add(*interval, row.fdatasyncs_per_s);
+        let heartbeat_ms = row.heartbeat_p99_us.map(|us| us as f64 / 1e3);
+        self.heartbeat_ms = max_known(self.heartbeat_ms, heartbeat_ms);
     }
 
     /// Returns the mean number of messages that the actor took at a wake-up. The means of several
@@ -157,9 +135,9 @@ pub(crate) struct Usage {
 }
 
 impl Usage {
-    fn add(&mut self, row: &SampleColumns) {
-        self.cpu_s.add(row.interval, row.cpu_cores);
-        self.peak_bytes = self.peak_bytes.max(row.anon_bytes);
+    fn add(&mut self, scrape: &Scrape) {
+        self.cpu_s.add(scrape.interval, scrape.row.cpu_cores);
+        self.peak_bytes = self.peak_bytes.max(scrape.row.anon_bytes);
     }
 }
 
@@ -183,44 +161,47 @@ impl ReplicaSecond {
     }
 }
 
-/// The columns of one row of `cluster.csv` that the report uses.
-#[derive(Clone, Copy, Debug)]
-struct SampleColumns {
+/// One row of `cluster.csv`.
+#[derive(Debug)]
+struct Scrape {
     line: u64,
-    replica: u64,
+    row: ClusterRow,
     interval: Interval,
     /// Whether the indexes were read while the load ran.
     is_under_load: bool,
-    log_bytes: Option<f64>,
-    fdatasyncs: Option<f64>,
-    cpu_cores: Option<f64>,
-    anon_bytes: Option<u64>,
-    raft_messages: Option<f64>,
-    actor: ActorSample,
-    last_index: Option<u64>,
-    state: ReplicaSecond,
 }
 
-impl SampleColumns {
+impl Scrape {
+    fn state(&self) -> ReplicaSecond {
+        ReplicaSecond {
+            second: self.row.second,
+            role: self.row.role.known(),
+            term: self.row.term,
+            commit_index: self.row.commit_index,
+            applied_index: self.row.applied_index,
+            lag_entries: self.row.lag_entries,
+        }
+    }
+
     /// Returns `None` for the leader, and for a replica that did not respond under load.
-    fn lag_behind(&self, leader: Option<&SampleColumns>) -> Option<LagSample> {
-        if !self.is_under_load || leader.is_some_and(|leader| leader.replica == self.replica) {
+    fn lag_behind(&self, leader: Option<&ClusterRow>) -> Option<LagSample> {
+        if !self.is_under_load || leader.is_some_and(|leader| leader.replica == self.row.replica) {
             return None;
         }
-        let last_index = self.last_index?;
+        let last_index = self.row.last_index?;
         // The end of the leader's log when this replica responded. The leader's own response may
         // have come later. Earlier versions recorded the lag behind any response, however late.
-        let mut log_end = last_index.saturating_add(self.state.lag_entries?);
+        let mut log_end = last_index.saturating_add(self.row.lag_entries?);
         if let Some(leaders_last) = leader.and_then(|leader| leader.last_index) {
             log_end = log_end.min(leaders_last);
         }
-        let committed = leader.and_then(|leader| leader.state.commit_index);
+        let committed = leader.and_then(|leader| leader.commit_index);
         let stale_entries = committed
-            .zip(self.state.applied_index)
+            .zip(self.row.applied_index)
             .map(|(committed, applied)| committed.min(log_end).saturating_sub(applied));
         Some(LagSample {
-            second: self.state.second.into(),
-            replica: self.replica,
+            second: self.row.second.into(),
+            replica: self.row.replica,
             lag_entries: log_end.saturating_sub(last_index),
             stale_entries,
             stale_ms: None,
@@ -231,7 +212,7 @@ impl SampleColumns {
 /// The rows of one run, in any order.
 #[derive(Debug, Default)]
 pub(crate) struct RunRows {
-    rows: Vec<SampleColumns>,
+    rows: Vec<Scrape>,
 }
 
 /// A duplicate: a second row for the same replica and second.
@@ -243,13 +224,12 @@ pub(crate) struct Duplicate {
 }
 
 impl RunRows {
-    pub(crate) fn add(&mut self, line: u64, row: &ClusterRow, run: &RunRow) {
+    pub(crate) fn add(&mut self, line: u64, row: ClusterRow, run: &RunRow) {
         let remaining_s = run.duration_s - f64::from(row.second);
         let length_s = remaining_s.clamp(0.0, 1.0);
         let is_last = remaining_s <= 1.0 + COVERAGE_TOLERANCE_S;
-        self.rows.push(SampleColumns {
+        self.rows.push(Scrape {
             line,
-            replica: row.replica,
             interval: Interval {
                 second: row.second,
                 length_s,
@@ -257,21 +237,7 @@ impl RunRows {
             },
             // The versions without `elapsed_s` read the last row's lag as the load stopped.
             is_under_load: !is_last || row.elapsed_s.is_some(),
-            log_bytes: row.log_bytes_per_s,
-            fdatasyncs: row.fdatasyncs_per_s,
-            cpu_cores: row.cpu_cores,
-            anon_bytes: row.anon_bytes,
-            raft_messages: row.raft_messages_per_s,
-            actor: ActorSample::from_row(row),
-            last_index: row.last_index,
-            state: ReplicaSecond {
-                second: row.second,
-                role: row.role.known(),
-                term: row.term,
-                commit_index: row.commit_index,
-                applied_index: row.applied_index,
-                lag_entries: row.lag_entries,
-            },
+            row,
         });
     }
 
@@ -284,16 +250,16 @@ impl RunRows {
     pub(crate) fn finish(&mut self, run: &RunRow) -> ClusterSummary {
         let mut rows = std::mem::take(&mut self.rows);
         // The sort is stable, so the first of several rows stays first.
-        rows.sort_by_key(|row| (row.state.second, row.replica));
+        let key = |scrape: &Scrape| (scrape.row.second, scrape.row.replica);
+        rows.sort_by_key(key);
         let mut duplicates = Vec::new();
         rows.dedup_by(|later, first| {
-            let is_duplicate =
-                (later.state.second, later.replica) == (first.state.second, first.replica);
+            let is_duplicate = key(later) == key(first);
             if is_duplicate {
                 duplicates.push(Duplicate {
                     line: later.line,
-                    second: later.state.second,
-                    replica: later.replica,
+                    second: later.row.second,
+                    replica: later.row.replica,
                 });
             }
             is_duplicate
@@ -304,30 +270,34 @@ impl RunRows {
         };
         let mut seconds: BTreeMap<u64, Vec<ReplicaSecond>> = BTreeMap::new();
         let mut last_leader = None;
-        for second in rows.chunk_by(|one, other| one.state.second == other.state.second) {
+        for second in rows.chunk_by(|one, other| one.row.second == other.row.second) {
             cluster.scraped_s = second[0].interval.end_s();
-            let memory = second.iter().filter_map(|row| row.anon_bytes);
+            let memory = second.iter().filter_map(|scrape| scrape.row.anon_bytes);
             cluster.replicas_in_last_scrape = memory.clone().count();
             cluster.peak_bytes = cluster.peak_bytes.max(memory.reduce(u64::saturating_add));
             // A partitioned leader may not know its successor, which has a higher term.
-            let leader = second.iter().filter(|row| row.state.leads());
-            let leader = leader.max_by_key(|row| row.state.term);
+            let leader = second.iter().filter(|scrape| scrape.state().leads());
+            let leader = leader.max_by_key(|scrape| scrape.row.term);
             if let Some(leader) = leader {
-                let leader_and_term = (leader.replica, leader.state.term);
+                let leader_and_term = (leader.row.replica, leader.row.term);
                 if last_leader.is_some_and(|last| last != leader_and_term) {
                     cluster.leader_changes += 1;
                 }
                 last_leader = Some(leader_and_term);
                 cluster.actor.add(leader);
-                cluster.leader_cpu_s.add(leader.interval, leader.cpu_cores);
+                cluster
+                    .leader_cpu_s
+                    .add(leader.interval, leader.row.cpu_cores);
             }
-            for row in second {
-                cluster.replicas.entry(row.replica).or_default().add(row);
-                seconds.entry(row.replica).or_default().push(row.state);
+            for scrape in second {
+                let replica = scrape.row.replica;
+                cluster.replicas.entry(replica).or_default().add(scrape);
+                seconds.entry(replica).or_default().push(scrape.state());
             }
             // `load` may scrape only followers, which then have nothing to be compared with.
             if leader.is_some() || second.len() >= run.replicas {
-                let samples = second.iter().filter_map(|row| row.lag_behind(leader));
+                let leader = leader.map(|leader| &leader.row);
+                let samples = second.iter().filter_map(|scrape| scrape.lag_behind(leader));
                 cluster.lag_samples.extend(samples);
             }
         }
@@ -350,19 +320,20 @@ pub(crate) struct ClusterSummary {
 }
 
 impl ReplicaTotals {
-    fn add(&mut self, row: &SampleColumns) {
-        if row.state.role != Some(ReplicaRole::Unreachable) {
+    fn add(&mut self, scrape: &Scrape) {
+        let Scrape { row, interval, .. } = scrape;
+        if row.role != ReplicaRole::Unreachable {
             self.seconds += 1;
-            self.scraped_s = row.interval.end_s();
+            self.scraped_s = interval.end_s();
         }
-        self.leader_seconds += u64::from(row.state.leads());
-        self.log_bytes.add(row.interval, row.log_bytes);
-        self.fdatasyncs.add(row.interval, row.fdatasyncs);
-        self.raft_messages.add(row.interval, row.raft_messages);
-        self.in_any_role.add(row);
-        match row.state.role {
-            Some(ReplicaRole::Leader) => self.as_leader.add(row),
-            Some(ReplicaRole::Follower) => self.as_follower.add(row),
+        self.leader_seconds += u64::from(row.role == ReplicaRole::Leader);
+        self.log_bytes.add(*interval, row.log_bytes_per_s);
+        self.fdatasyncs.add(*interval, row.fdatasyncs_per_s);
+        self.raft_messages.add(*interval, row.raft_messages_per_s);
+        self.in_any_role.add(scrape);
+        match row.role.known() {
+            Some(ReplicaRole::Leader) => self.as_leader.add(scrape),
+            Some(ReplicaRole::Follower) => self.as_follower.add(scrape),
             _ => {}
         }
     }
@@ -405,7 +376,7 @@ mod tests {
             ..RunRow::default()
         };
         let follower = row(0, 2, "follower", 4, [100, 100]);
-        rows.add(2, &follower, &run);
+        rows.add(2, follower, &run);
         assert_eq!(rows.finish(&run).cluster.lag_samples, []);
     }
 
@@ -438,7 +409,7 @@ mod tests {
                 log_bytes_per_s,
                 ..row
             };
-            rows.add(line, &row, &run);
+            rows.add(line, row, &run);
         }
         let finished = rows.finish(&run);
         assert!(rows.is_empty());

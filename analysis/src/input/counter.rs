@@ -5,7 +5,7 @@ use std::ops::Range;
 use telegraft_formats::results::IntervalRow;
 use telegraft_formats::workload::bounds::MAX_DURATION;
 
-use super::op::{ALL, Op, SEND, is_pseudo_operation};
+use super::op::{Op, SEND, is_client_operation};
 
 /// The time that one row of `cluster.csv` covers.
 #[derive(Clone, Copy, Debug)]
@@ -72,8 +72,7 @@ struct SuccessesInSecond {
 impl Successes {
     pub(super) fn add(&mut self, row: &IntervalRow) {
         let second = row.second as usize;
-        let is_client_operation = row.op != *ALL && !is_pseudo_operation(row.op.as_str());
-        if !is_client_operation || u64::from(row.second) >= MAX_DURATION.as_secs() {
+        if !is_client_operation(&row.op) || u64::from(row.second) >= MAX_DURATION.as_secs() {
             return;
         }
         // Unlike `ok`, the bins have the operations that completed in this second, and no others.

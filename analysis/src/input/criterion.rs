@@ -20,6 +20,7 @@ use telegraft_formats::results::ResultsError;
 use super::locate::{exists, has_results, subdirectories, unreadable};
 use crate::io_failure;
 use crate::lists::{listed, text_if};
+use crate::stats::{Estimate, Interval};
 
 const NEW: &str = "new";
 const CHANGE: &str = "change";
@@ -95,6 +96,21 @@ pub(crate) struct Bounds {
     pub(crate) upper_bound: f64,
 }
 
+impl Statistic {
+    pub(crate) fn estimate(self) -> Estimate {
+        let bounds = self.confidence_interval;
+        estimate(self.point_estimate, bounds.lower_bound, bounds.upper_bound)
+    }
+}
+
+fn estimate(value: f64, low: f64, high: f64) -> Estimate {
+    Estimate {
+        value,
+        interval: Some(Interval { low, high }),
+        trials: 1,
+    }
+}
+
 /// The content of `estimates.json`.
 #[derive(Debug, Deserialize, PartialEq)]
 struct Estimates {
@@ -107,9 +123,9 @@ struct Estimates {
 #[derive(Debug)]
 pub(crate) struct Baseline {
     pub(crate) measured_at: SystemTime,
-    /// The ratio of the means, with the ends of its 95 % interval. None if the baseline is a copy
+    /// The ratio of the means, with its 95 % interval. None if the baseline is a copy
     /// of the last run.
-    pub(crate) ratio: Option<(f64, [f64; 2])>,
+    pub(crate) ratio: Option<Estimate>,
 }
 
 /// Whether `path` is meant as criterion's directory, or as a part of it.
@@ -264,11 +280,7 @@ fn benchmark(
             let (old, measured_at) = estimates(&path)?;
             Some(Baseline {
                 measured_at,
-                ratio: if old == new {
-                    None
-                } else {
-                    Some(ratio(directory, new.mean, old.mean))
-                },
+                ratio: (old != new).then(|| ratio(directory, new.mean, old.mean)),
             })
         }
         None => None,
@@ -284,26 +296,23 @@ fn benchmark(
 
 /// Returns criterion's own comparison if it was made with this baseline. Otherwise the interval
 /// comes from the standard errors of the two means.
-fn ratio(directory: &Path, new: Statistic, old: Statistic) -> (f64, [f64; 2]) {
+fn ratio(directory: &Path, new: Statistic, old: Statistic) -> Estimate {
     const Z_95: f64 = 1.96;
     let ratio = new.point_estimate / old.point_estimate;
     let stored =
         read_json::<Estimates>(&directory.join(CHANGE).join(ESTIMATES)).map(|change| change.mean);
-    if let Ok(Statistic {
-        point_estimate,
-        confidence_interval: bounds,
-        ..
-    }) = stored
-        && ((point_estimate + 1.0) / ratio - 1.0).abs() < 1e-9
-        && bounds.confidence_level == 0.95
+    if let Ok(stored) = stored
+        && ((stored.point_estimate + 1.0) / ratio - 1.0).abs() < 1e-9
+        && stored.confidence_interval.confidence_level == 0.95
     {
-        return (ratio, [bounds.lower_bound + 1.0, bounds.upper_bound + 1.0]);
+        let bounds = stored.confidence_interval;
+        return estimate(ratio, bounds.lower_bound + 1.0, bounds.upper_bound + 1.0);
     }
     let [new_error, old_error] = [new, old].map(|mean| mean.standard_error / mean.point_estimate);
     // `hypot` would need glibc 2.35, which RHEL 9 lacks.
     let combined_error = (new_error.powi(2) + old_error.powi(2)).sqrt();
     let margin = (Z_95 * combined_error).exp();
-    (ratio, [ratio / margin, ratio * margin])
+    estimate(ratio, ratio / margin, ratio * margin)
 }
 
 /// Returns the estimates in a directory, and when they were written.

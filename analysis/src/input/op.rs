@@ -21,5 +21,10 @@ pub(crate) fn is_pseudo_operation(op: &str) -> bool {
     [SEEN, ELECTION, FIRST_WRITE].contains(&op)
 }
 
+/// Whether an operation is one kind of the clients' requests.
+pub(crate) fn is_client_operation(op: &Op) -> bool {
+    op != ALL && !is_pseudo_operation(op.as_str())
+}
+
 /// Sending messages.
 pub(crate) const SEND: &Op = &OrOther::Known(Operation::Kind(Kind::Send));

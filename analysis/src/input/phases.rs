@@ -6,7 +6,7 @@ use std::ops::Range;
 use telegraft_formats::results::{HlogInterval, IntervalRow, Latencies};
 
 use super::faults::FaultPlan;
-use super::op::{ALL, is_pseudo_operation};
+use super::op::is_client_operation;
 use super::run::{Run, sum};
 use crate::stats::Responses;
 
@@ -55,7 +55,7 @@ struct SecondTotals {
 
 impl Completions {
     pub(super) fn add(&mut self, row: &IntervalRow) {
-        let Some(tenths) = row.ok_per_100ms.filter(|_| is_client_op(row.op.as_str())) else {
+        let Some(tenths) = row.ok_per_100ms.filter(|_| is_client_operation(&row.op)) else {
             return;
         };
         let totals = self.0.entry(row.second.into()).or_default();
@@ -109,10 +109,6 @@ impl Completions {
         let first = second_at(span_ms.start)?;
         self.has_successes(span_ms, run).then_some(first..end)
     }
-}
-
-fn is_client_op(name: &str) -> bool {
-    name != ALL.as_str() && !is_pseudo_operation(name)
 }
 
 /// Measures the phases of one run. It gets the histograms one by one, to keep memory bounded.

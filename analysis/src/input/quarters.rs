@@ -2,7 +2,7 @@
 
 use telegraft_formats::results::IntervalRow;
 
-use crate::input::op::{ALL, SEND, is_pseudo_operation};
+use crate::input::op::{SEND, is_client_operation};
 
 /// The resolution of `intervals.csv`.
 const BINS_PER_S: u32 = 10;
@@ -42,7 +42,7 @@ impl RunQuarters {
     pub(crate) fn from_row(row: &IntervalRow, duration_s: f64) -> Option<RunQuarters> {
         // A bin in which the run ended would have too few operations.
         let whole_bins = (duration_s * f64::from(BINS_PER_S)) as u64;
-        if whole_bins < 2 || row.op == *ALL || is_pseudo_operation(row.op.as_str()) {
+        if whole_bins < 2 || !is_client_operation(&row.op) {
             return None;
         }
         let length = whole_bins.div_ceil(4);

@@ -12,9 +12,9 @@ use std::fs;
 use std::path::Path;
 
 use telegraft_formats::results::{
-    ElectionRow, EventRow, FailureRow, GeneratorRow, PositionRow, Problem, ReadConsistency,
-    RefusalRow, ResultDir, ResultsError, Row, RunLine, RunRow, Shard, StageRow, for_each_row,
-    searches,
+    ElectionRow, EventRow, FailureRow, GeneratorRow, Hlog, HlogInterval, PositionRow, Problem,
+    ReadConsistency, RefusalRow, ResultDir, ResultsError, Row, RunLine, RunRow, Shard, StageRow,
+    for_each_row, searches,
 };
 use telegraft_formats::suite;
 use telegraft_formats::suite::{JobOptions, Overrides, Suite};
@@ -238,13 +238,7 @@ impl Directory {
     ) -> Option<T> {
         let result = check_file(dir.path(), file, MAX_TEXT_BYTES)
             .and_then(|()| read(dir).map_err(Problem::from));
-        match result {
-            Ok(content) => Some(content),
-            Err(problem) => {
-                self.problems.push(problem);
-                None
-            }
-        }
+        result.map_err(|problem| self.problems.push(problem)).ok()
     }
 
     /// Returns the good rows of a file, with their lines. Early versions did not write the file, so
@@ -298,7 +292,8 @@ impl Directory {
             match runs.get_mut(index) {
                 None => runs.push(Run::new(vec![row])),
                 Some(run) if run.row(&row.op).is_some() => skipped.add(line, || {
-format!("{} has a duplicate row for {}: the first is used", row.run_id, row.op)
+                    let (id, op) = (&row.run_id, &row.op);
+                    format!("{id} has a duplicate row for {op}: the first is used")
                 }),
                 Some(run) if run.config().config_hash != row.config_hash => skipped.add(line, || {
                     let id = &row.run_id;
@@ -400,6 +395,25 @@ fn check_file(directory: &Path, file: &str, max_bytes: u64) -> Result<(), Proble
         _ => return Ok(()),
     };
     Err(Problem::of_file(file, reason))
+}
+
+/// Reads a histogram log of at most `max_bytes`, if it exists. Returns what is wrong with it.
+fn read_optional_hlog(
+    dir: &ResultDir,
+    file: &str,
+    max_bytes: u64,
+    each: impl FnMut(HlogInterval),
+) -> Vec<Problem> {
+    if !exists(dir.path(), file) {
+        return Vec::new();
+    }
+    let log = check_file(dir.path(), file, max_bytes)
+        .and_then(|()| Ok(Hlog::for_each(&dir.path().join(file), each)?));
+    let mut problems = log.map_or_else(|problem| vec![problem], |log| log.problems);
+    for problem in &mut problems {
+        file.clone_into(&mut problem.file);
+    }
+    problems
 }
 
 /// The rows of a file that were skipped. Only the first ones are listed.

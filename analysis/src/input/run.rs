@@ -25,7 +25,7 @@ use crate::input::failed_requests::FailedRequests;
 use crate::input::faults::RunFault;
 use crate::input::hosts::WritePath;
 use crate::input::load_shape::LoadShape;
-use crate::input::op::{ALL, Op, delivery, is_pseudo_operation};
+use crate::input::op::{ALL, Op, delivery, is_client_operation};
 use crate::input::phases::Phase;
 use crate::input::quarters::RunQuarters;
 use crate::input::system::{delay_mechanism, has_system_file, is_default};
@@ -263,10 +263,9 @@ impl Run {
     /// Deliveries and elections are not operations of the clients.
     pub(crate) fn operations(&self) -> impl Iterator<Item = &RunRow> {
         let has_one_row = self.rows.len() == 1;
-        let is_client_operation =
-            |row: &RunRow| row.op != *ALL && !is_pseudo_operation(row.op.as_str());
+
         let rows = self.rows.iter().map(|row| &**row);
-        rows.filter(move |row| has_one_row || is_client_operation(row))
+        rows.filter(move |row| has_one_row || is_client_operation(&row.op))
     }
 }
 

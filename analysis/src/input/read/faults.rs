@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use telegraft_formats::results::{FaultRow, Hlog, Problem, ResultDir, Row};
+use telegraft_formats::results::{FaultRow, ResultDir, Row};
 use telegraft_formats::workload::Workload;
 
-use super::{Directory, SkippedRows, check_file, exists};
+use super::{Directory, SkippedRows, read_optional_hlog};
 use crate::input::faults::RunFault;
 use crate::input::old_faults::{begun_fault, reconstruct};
 use crate::input::phases::{Completions, PhaseMeter};
-use crate::input::run::Run;
 
 /// The largest log of per-second histograms that is read, in bytes.
 const MAX_HLOG_BYTES: u64 = 512 << 20;
@@ -38,10 +37,11 @@ pub(super) fn read(
         }
         let completions = completions.remove(&index).unwrap_or_default();
         let mut meter = PhaseMeter::new(run, &completions);
-        let problems = read_histograms(&dir, run, &mut meter);
-        directory
-            .problems
-            .extend(problems.unwrap_or_else(|problem| vec![problem]));
+        // A compact copy of a result directory has no per-second histograms.
+        let file = format!("latency/{}.hlog", run.config().run_id);
+        let add = |interval| meter.add(run, &interval);
+        let problems = read_optional_hlog(&dir, &file, MAX_HLOG_BYTES, add);
+        directory.problems.extend(problems);
         run.phases = meter.finish();
     }
 }
@@ -66,25 +66,4 @@ fn read_rows(directory: &mut Directory, dir: &ResultDir) {
         }
     }
     directory.problems.extend(skipped.finish());
-}
-
-/// A compact copy of a result directory has no per-second histograms, so they may be missing.
-fn read_histograms(
-    dir: &ResultDir,
-    run: &Run,
-    meter: &mut PhaseMeter,
-) -> Result<Vec<Problem>, Problem> {
-    let file = format!("latency/{}.hlog", run.config().run_id);
-    if !exists(dir.path(), &file) {
-        return Ok(Vec::new());
-    }
-    check_file(dir.path(), &file, MAX_HLOG_BYTES)?;
-    let log = Hlog::for_each(&dir.path().join(&file), |interval| {
-        meter.add(run, &interval);
-    });
-    let mut problems = log.map_or_else(|error| vec![error.into()], |log| log.problems);
-    for problem in &mut problems {
-        problem.file.clone_from(&file);
-    }
-    Ok(problems)
 }

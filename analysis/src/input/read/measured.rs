@@ -9,12 +9,12 @@ use std::thread;
 use std::time::Duration;
 
 use telegraft_formats::results::{
-    ClusterRow, Hlog, HlogInterval, IntervalRow, Latencies, Problem, ResultDir, Row, RunRow,
+    ClusterRow, HlogInterval, IntervalRow, Latencies, Problem, ResultDir, Row, RunRow,
     SERVICE_SUFFIX,
 };
 
-use super::{Directory, MAX_WITHOUT_ROW, SkippedRows, check_file, exists};
-use crate::input::cluster::{Cluster, RunRows};
+use super::{Directory, MAX_WITHOUT_ROW, SkippedRows, check_file, exists, read_optional_hlog};
+use crate::input::cluster::{ClusterSummary, RunRows};
 use crate::input::counter::Successes;
 use crate::input::failed_requests::FailedRequests;
 use crate::input::op::{ALL, Op};
@@ -22,6 +22,7 @@ use crate::input::phases::Completions;
 use crate::input::quarters::RunQuarters;
 use crate::input::run::Run;
 use crate::input::timeline::Timeline;
+use crate::lists::distinct;
 
 /// The largest log of whole-run histograms that is read, in bytes. It is a hundred times the size
 /// of this program's logs.
@@ -58,8 +59,7 @@ pub(super) fn read(
             if !exists(dir.path(), ClusterRow::FILE) {
                 return reader.finish(Vec::new());
             }
-            let problems =
-                stream::<ClusterRow>(dir, |line, row| reader.add_cluster_row(line, &row));
+            let problems = stream::<ClusterRow>(dir, |line, row| reader.add_cluster_row(line, row));
             reader.finish(problems)
         });
         let decode = || {
@@ -81,7 +81,6 @@ pub(super) fn read(
     });
     let mut completions = BTreeMap::new();
     for content in [intervals, cluster] {
-        completions.extend(content.completions);
         directory.problems.extend(content.problems);
         for (id, first_mention) in content.runs_without_row {
             directory
@@ -89,23 +88,20 @@ pub(super) fn read(
                 .entry(id)
                 .or_insert(first_mention);
         }
-        for (index, cluster) in content.clusters {
-            directory.runs[index].cluster = Some(cluster);
+        for (index, seconds) in content.intervals {
+            let run = &mut directory.runs[index];
+            run.successes = seconds.successes;
+            run.failed_requests = seconds.failed_requests;
+            run.quarters = seconds.quarters;
+            run.timeline = seconds.timeline;
+            completions.insert(index, seconds.completions);
         }
-        for (index, successes) in content.successes {
-            directory.runs[index].successes = successes;
-        }
-        for (index, failed_requests) in content.failed_requests {
-            directory.runs[index].failed_requests = failed_requests;
-        }
-        for (index, quarters) in content.quarters {
-            directory.runs[index].quarters = Some(quarters);
-        }
-        for (index, timeline) in content.timelines {
-            let kept = directory.runs[index].timeline.get_or_insert_default();
-            kept.operations.extend(timeline.operations);
-            kept.tenths.extend(timeline.tenths);
-            kept.replicas.extend(timeline.replicas);
+        for (index, summary) in content.clusters {
+            let run = &mut directory.runs[index];
+            run.cluster = Some(summary.cluster);
+            if drawn.contains(&index) {
+                run.timeline.get_or_insert_default().replicas = summary.seconds;
+            }
         }
     }
     for (index, decoded) in decoded {
@@ -114,11 +110,8 @@ pub(super) fn read(
         run.start = decoded.start;
         // The row for all operations is the last one. Without it, other rows may be missing too.
         if run.row(ALL).is_none() {
-            let missing_ops = decoded.missing_ops.into_iter();
-            let newly_lacking: Vec<Op> = missing_ops
-                .filter(|op| !run.missing_ops.contains(op))
-                .collect();
-            run.missing_ops.extend(newly_lacking);
+            let known = std::mem::take(&mut run.missing_ops);
+            run.missing_ops = distinct(known.into_iter().chain(decoded.missing_ops));
         }
         directory.problems.extend(decoded.problems);
     }
@@ -160,20 +153,22 @@ struct SecondsReader<'a> {
 #[derive(Default)]
 struct FileContent {
     /// By the index of the run.
-    clusters: BTreeMap<usize, Cluster>,
+    clusters: BTreeMap<usize, ClusterSummary>,
     /// By the index of the run.
-    timelines: BTreeMap<usize, Timeline>,
-    /// By the index of the run.
-    quarters: BTreeMap<usize, RunQuarters>,
-    /// By the index of the run.
-    successes: BTreeMap<usize, Successes>,
-    /// By the index of the run.
-    failed_requests: BTreeMap<usize, FailedRequests>,
-    /// By the index of the run.
-    completions: BTreeMap<usize, Completions>,
+    intervals: BTreeMap<usize, RunIntervals>,
     /// Runs without a row in `runs.csv`, each with its first line.
     runs_without_row: BTreeMap<String, String>,
     problems: Vec<Problem>,
+}
+
+/// What is kept of a run's rows of `intervals.csv`.
+#[derive(Default)]
+struct RunIntervals {
+    successes: Successes,
+    failed_requests: FailedRequests,
+    quarters: Option<RunQuarters>,
+    completions: Completions,
+    timeline: Option<Timeline>,
 }
 
 impl<'a> SecondsReader<'a> {
@@ -246,22 +241,21 @@ impl<'a> SecondsReader<'a> {
                 )
             });
         }
-        self.content.successes.entry(index).or_default().add(row);
-        let failed_requests = self.content.failed_requests.entry(index).or_default();
-        failed_requests.add_cell(&row.failures);
+        let kept = self.content.intervals.entry(index).or_default();
+        kept.successes.add(row);
+        kept.failed_requests.add_cell(&row.failures);
         if let Some(quarters) = RunQuarters::from_row(row, rows[op].duration_s) {
-            let sum = self.content.quarters.entry(index).or_default();
-            *sum = sum.merged(quarters);
+            kept.quarters = Some(kept.quarters.unwrap_or_default().merged(quarters));
         }
         if self.directory.runs[index].gap_after_faults_ms().is_some() {
-            self.content.completions.entry(index).or_default().add(row);
+            kept.completions.add(row);
         }
         if self.drawn.contains(&index) {
-            self.content.timelines.entry(index).or_default().add(row);
+            kept.timeline.get_or_insert_default().add(row);
         }
     }
 
-    fn add_cluster_row(&mut self, line: u64, row: &ClusterRow) {
+    fn add_cluster_row(&mut self, line: u64, row: ClusterRow) {
         if let Some(index) = self.enter_run(line, &row.run_id) {
             self.rows
                 .add(line, row, self.directory.runs[index].config());
@@ -276,8 +270,8 @@ impl<'a> SecondsReader<'a> {
         if self.rows.is_empty() {
             return;
         }
-        let finished = self.rows.finish(self.directory.runs[index].config());
-        for duplicate in finished.duplicates {
+        let mut finished = self.rows.finish(self.directory.runs[index].config());
+        for duplicate in finished.duplicates.drain(..) {
             self.skipped.add(duplicate.line, || {
                 format!(
                     "second {} of replica {} of {} is duplicated: the first is used",
@@ -285,16 +279,16 @@ impl<'a> SecondsReader<'a> {
                 )
             });
         }
-        if self.drawn.contains(&index) {
-            let timeline = self.content.timelines.entry(index).or_default();
-            timeline.replicas = finished.seconds;
+        if !self.drawn.contains(&index) {
+            finished.seconds.clear();
         }
-        self.content.clusters.insert(index, finished.cluster);
+        self.content.clusters.insert(index, finished);
     }
 
     fn finish(mut self, problems: Vec<Problem>) -> FileContent {
         self.end_run();
-        for timeline in self.content.timelines.values_mut() {
+        let intervals = self.content.intervals.values_mut();
+        for timeline in intervals.filter_map(|kept| kept.timeline.as_mut()) {
             timeline.sort();
         }
         self.content.problems = problems;
@@ -320,18 +314,7 @@ fn read_packed(
             run.add(tag, &interval);
         }
     };
-    if exists(dir.path(), PACKED_LOG) {
-        let log = check_file(dir.path(), PACKED_LOG, MAX_HLOG_BYTES)
-            .and_then(|()| Ok(Hlog::for_each(&dir.path().join(PACKED_LOG), keep)?));
-        let log_problems = match log {
-            Ok(log) => log.problems,
-            Err(problem) => vec![problem],
-        };
-        for mut problem in log_problems {
-            PACKED_LOG.clone_into(&mut problem.file);
-            problems.push(problem);
-        }
-    }
+    problems.extend(read_optional_hlog(dir, PACKED_LOG, MAX_HLOG_BYTES, keep));
     runs
 }
 

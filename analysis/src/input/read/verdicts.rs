@@ -42,13 +42,10 @@ pub(super) fn read(directory: &mut Directory, path: &Path) -> Vec<Stress> {
     }
     let mut results = Vec::new();
     for run_id in ids {
-        let verdict = match read_verdict(path, &run_id) {
-            Ok(verdict) => Some(verdict),
-            Err(problem) => {
-                directory.problems.push(problem);
-                None
-            }
-        };
+        let verdict = read_verdict(path, &run_id);
+        let verdict = verdict
+            .map_err(|problem| directory.problems.push(problem))
+            .ok();
         results.push(Stress {
             name: run_id.clone(),
             source: 0,

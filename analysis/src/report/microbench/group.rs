@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use strum::VariantArray;
 use telegraft_formats::workload::units::parse_size;
 
 use crate::input::criterion::{Benchmark, Throughput};
@@ -12,7 +13,7 @@ use crate::report::document::{Cell, Column, MICROBENCH_PREFIX, Table, Text};
 use crate::report::output::table::latex::macro_name;
 use crate::report::wording::cells::numbered;
 use crate::report::wording::units::{MS, NS, US, Unit, Units};
-use crate::stats::{Estimate, Interval};
+use crate::stats::Estimate;
 
 const TIME_UNITS: [Unit; 4] = [NS, US, MS, Unit::new("s", "_s", 1e9)];
 
@@ -25,8 +26,9 @@ const MAX_NAME_CHARS: usize = 60;
 const CAPTION: &str = "Time per iteration: criterion's estimate and confidence interval (CI).";
 const CHANGE_NOTE: &str = " The change compares mean times, as criterion does.";
 
-/// What a throughput counts.
-#[derive(Clone, Copy, PartialEq)]
+/// What a throughput counts. Its name is the prefix of the column keys.
+#[derive(Clone, Copy, PartialEq, VariantArray, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub(super) enum ThroughputKind {
     Elements,
     Bytes,
@@ -35,23 +37,6 @@ pub(super) enum ThroughputKind {
 }
 
 impl ThroughputKind {
-    const ALL: [ThroughputKind; 4] = [
-        ThroughputKind::Elements,
-        ThroughputKind::Bytes,
-        ThroughputKind::DecimalBytes,
-        ThroughputKind::Bits,
-    ];
-
-    /// Returns the prefix of the column keys.
-    fn key_prefix(self) -> &'static str {
-        match self {
-            ThroughputKind::Elements => "elements",
-            ThroughputKind::Bytes => "bytes",
-            ThroughputKind::DecimalBytes => "decimal_bytes",
-            ThroughputKind::Bits => "bits",
-        }
-    }
-
     /// Returns criterion's units, the smallest first.
     fn units(self) -> [Unit; 4] {
         let symbols = match self {
@@ -72,18 +57,12 @@ impl ThroughputKind {
 
     /// Returns a benchmark's throughput per second, if it has one of this kind.
     pub(super) fn rate(self, benchmark: &Benchmark) -> Option<Estimate> {
+        use Throughput::{Bits, Bytes, BytesDecimal, Elements, ElementsAndBytes};
         let count = match (self, benchmark.id.throughput?) {
-            (ThroughputKind::Elements, Throughput::Elements(count))
-            | (
-                ThroughputKind::Elements,
-                Throughput::ElementsAndBytes {
-                    elements: count, ..
-                },
-            )
-            | (ThroughputKind::Bytes, Throughput::Bytes(count))
-            | (ThroughputKind::Bytes, Throughput::ElementsAndBytes { bytes: count, .. })
-            | (ThroughputKind::DecimalBytes, Throughput::BytesDecimal(count))
-            | (ThroughputKind::Bits, Throughput::Bits(count)) => count,
+            (Self::Elements, Elements(elements) | ElementsAndBytes { elements, .. }) => elements,
+            (Self::Bytes, Bytes(bytes) | ElementsAndBytes { bytes, .. }) => bytes,
+            (Self::DecimalBytes, BytesDecimal(bytes)) => bytes,
+            (Self::Bits, Bits(bits)) => bits,
             _ => return None,
         };
         Some(time(benchmark).converted(|ns| count as f64 * 1e9 / ns))
@@ -92,15 +71,7 @@ impl ThroughputKind {
 
 /// Returns the time of an iteration, in nanoseconds.
 pub(super) fn time(benchmark: &Benchmark) -> Estimate {
-    let bounds = benchmark.time.confidence_interval;
-    Estimate {
-        value: benchmark.time.point_estimate,
-        interval: Some(Interval {
-            low: bounds.lower_bound,
-            high: bounds.upper_bound,
-        }),
-        trials: 1,
-    }
+    benchmark.time.estimate()
 }
 
 /// Returns the unit that suits the times of some benchmarks.
@@ -176,11 +147,7 @@ pub(super) fn groups(benchmarks: &[Benchmark]) -> Vec<Group<'_>> {
         .collect();
     let group_of = |benchmark: &&Benchmark| {
         let group = &*benchmark.id.group_id;
-        if group_ids.contains(group) {
-            Some(group.to_owned())
-        } else {
-            None
-        }
+        group_ids.contains(group).then(|| group.to_owned())
     };
     let mut sorted: Vec<&Benchmark> = benchmarks.iter().collect();
     sorted.sort_by_cached_key(|benchmark| {
@@ -209,7 +176,7 @@ pub(super) fn groups(benchmarks: &[Benchmark]) -> Vec<Group<'_>> {
 /// Returns each kind of throughput that the benchmarks have, with a unit that suits its values.
 fn throughput_units(benchmarks: &[&Benchmark]) -> Vec<(ThroughputKind, Units)> {
     let mut rates = Vec::new();
-    for kind in ThroughputKind::ALL {
+    for &kind in ThroughputKind::VARIANTS {
         let values: Vec<f64> = benchmarks
             .iter()
             .filter_map(|benchmark| kind.rate(benchmark))
@@ -269,7 +236,7 @@ impl Group<'_> {
         let mut columns = vec![Column::text("benchmark", "benchmark")];
         columns.extend(self.time.columns("time", "time", non_default_level));
         for (kind, units) in &self.rates {
-            let mut rate = units.columns(kind.key_prefix(), "throughput", non_default_level);
+            let mut rate = units.columns(kind.into(), "throughput", non_default_level);
             // The throughput's CI follows from that of the time, so only the data files have it.
             rate[1] = rate[1].clone().data_only();
             columns.extend(rate);
@@ -302,14 +269,16 @@ impl Group<'_> {
 
 /// Returns the change against the baseline, its CI as text, and its CI as numbers.
 fn change_cells(benchmark: &Benchmark) -> [Cell; 3] {
-    let Some((value, ends)) = ratio(benchmark) else {
+    let Some((value, ends)) =
+        ratio(benchmark).and_then(|ratio| Some((ratio.value, ratio.interval?)))
+    else {
         return [const { Cell::Unknown }; 3];
     };
     let percent = |ratio: f64| Number {
         value: (ratio - 1.0) * 100.0,
         decimals: 1,
     };
-    let [low, high] = ends.map(|end| percent(end).apart_from(0.0));
+    let [low, high] = [ends.low, ends.high].map(|end| percent(end).apart_from(0.0));
     [
         Cell::Number(percent(value)),
         Cell::text(format!("{low} to {high}")),
@@ -317,7 +286,7 @@ fn change_cells(benchmark: &Benchmark) -> [Cell; 3] {
     ]
 }
 
-/// Returns the ratio to the baseline, with the ends of its interval.
-pub(super) fn ratio(benchmark: &Benchmark) -> Option<(f64, [f64; 2])> {
+/// Returns the ratio to the baseline.
+pub(super) fn ratio(benchmark: &Benchmark) -> Option<Estimate> {
     benchmark.baseline.as_ref()?.ratio
 }

@@ -13,7 +13,7 @@ use crate::lists::{distinct, listed};
 use crate::number::{sig3, signed_percent};
 use crate::report::document::{Block, Cell, Column, Document, Section, Table, Text};
 use crate::report::wording::phrases::pluralize;
-use crate::stats::{Estimate, Interval};
+use crate::stats::Estimate;
 use group::{Group, groups, name, ratio, time, time_units};
 
 /// After a longer pause, a benchmark belongs to another `cargo bench`. A benchmark usually takes
@@ -192,45 +192,28 @@ fn baseline_warnings(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
     sentences
 }
 
-/// A benchmark with the ratio of its time to the baseline's.
-struct Compared<'a> {
-    benchmark: &'a Benchmark,
-    ratio: Estimate,
-}
-
-impl<'a> Compared<'a> {
-    fn new(benchmark: &'a Benchmark) -> Option<Self> {
-        let (value, [low, high]) = ratio(benchmark)?;
-        let ratio = Estimate {
-            value,
-            interval: Some(Interval { low, high }),
-            trials: 1,
-        };
-        Some(Compared { benchmark, ratio })
-    }
-
-    fn is_significant(&self) -> bool {
-        matches!(
-            Change::classify(self.ratio, NOISE_THRESHOLD),
-            Change::Significant(_)
-        )
-    }
-}
-
 /// Counts the benchmarks that have changed, and names the largest change in each direction.
 fn changes(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
-    let mut compared: Vec<Compared<'_>> = benchmarks.iter().filter_map(Compared::new).collect();
+    let with_ratio = |benchmark| Some((benchmark, ratio(benchmark)?));
+    let mut compared: Vec<(&Benchmark, Estimate)> =
+        benchmarks.iter().filter_map(with_ratio).collect();
     if compared.is_empty() {
         return Vec::new();
     }
-    compared.sort_by(|one, other| one.ratio.value.total_cmp(&other.ratio.value));
-    let significant = compared.iter().filter(|change| change.is_significant());
-    let (faster, mut slower): (Vec<&Compared<'_>>, Vec<&Compared<'_>>) =
-        significant.partition(|change| change.ratio.value < 1.0);
+    compared.sort_by(|(_, one), (_, other)| one.value.total_cmp(&other.value));
+    let is_significant = |ratio| {
+        matches!(
+            Change::classify(ratio, NOISE_THRESHOLD),
+            Change::Significant(_)
+        )
+    };
+    let significant = compared.iter().filter(|(_, ratio)| is_significant(*ratio));
+    let (faster, mut slower): (Vec<_>, Vec<_>) =
+        significant.partition(|(_, ratio)| ratio.value < 1.0);
     slower.reverse();
     let baseline_times = compared
         .iter()
-        .filter_map(|change| Some(change.benchmark.baseline.as_ref()?.measured_at));
+        .filter_map(|(benchmark, _)| Some(benchmark.baseline.as_ref()?.measured_at));
     let mut sentences = vec![format!(
         "Compared with the baseline {baseline:?}: {} faster, {} slower, and {} without a significant change. The baseline was measured separately, {}, so a change may be machine drift.",
         faster.len(),
@@ -239,12 +222,11 @@ fn changes(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
         period(baseline_times)
     )];
     for (changed, direction) in [(faster, "improvement"), (slower, "regression")] {
-        if let Some(largest) = changed.first() {
-            let benchmark = largest.benchmark;
+        if let Some(&&(benchmark, largest)) = changed.first() {
             let full_name = distinct([benchmark.id.group_id.clone(), name(benchmark)]).join("/");
             sentences.push(format!(
                 "Largest {direction}: {full_name}, {} % in time.",
-                signed_percent(largest.ratio.value)
+                signed_percent(largest.value)
             ));
         }
     }

@@ -13,11 +13,7 @@ use crate::stats::Estimate;
 
 fn parameter(benchmark: &Benchmark) -> Option<f64> {
     let number: f64 = benchmark.id.value_str.as_ref()?.parse().ok()?;
-    if number.is_finite() {
-        Some(number)
-    } else {
-        None
-    }
+    number.is_finite().then_some(number)
 }
 
 pub(super) fn plots(group: &Group<'_>) -> Vec<Figure> {
