@@ -13,7 +13,6 @@ use telegraft_analysis::stats::{Sample, rate};
 
 fn main() -> io::Result<()> {
     let mut out = io::stdout().lock();
-
     for line in io::stdin().lock().lines() {
         let [of, to]: [Vec<(f64, f64)>; 2] = serde_json::from_str(&line?)?;
         let ratio = |is_paired| {

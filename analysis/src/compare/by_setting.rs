@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
 
+use super::comparison::{A_AND_B, Comparison};
+use super::differs::DIFFERENT_DIRECTORIES;
 use super::pairs::{
     Configuration, Pair, RowWithSettings, SideWording, arrow, distinguishing_settings,
     with_settings,
@@ -17,35 +19,15 @@ use crate::input::system::{is_null_system, system_and_replicas_label};
 use crate::lists::distinct;
 use crate::report::wording::english;
 
-/// The pairs of configurations that differ in one setting, and the configurations that have no
-/// partner.
-pub(super) struct Matches {
-    pub(super) pairs: Vec<Pair>,
-    /// The baseline values of the setting, for example `mailbox lanes`.
-    pub(super) baselines: Vec<String>,
-    /// The names of the configurations without a partner.
-    pub(super) unpaired: Vec<String>,
-    /// Why a check of systems or builds is incomplete: only one of them ran a configuration.
-    pub(super) gaps: Vec<String>,
-}
-
 /// Returns the indexes of the configurations in the order of [`Setting::rank`].
 fn ranked(configurations: &[Configuration], setting: Setting, data: &Data) -> Vec<usize> {
-    let rank = |index: &usize| {
-        let row = configurations[*index].row.as_ref();
-        row.map_or(0.0, |row| setting.rank(row))
-    };
+    let rank = |index: &usize| setting.rank(configurations[*index].line());
     let mut order: Vec<usize> = (0..configurations.len()).collect();
     if setting == Setting::System {
-        order.sort_by_cached_key(|index| system_sort_key(&configurations[*index], data));
+        order.sort_by_cached_key(|index| system_sort_key(configurations[*index].line(), data));
     }
     // Among values of equal rank, the one that appears first is the baseline of all its pairs.
-    let value = |index: &usize| {
-        configurations[*index]
-            .row
-            .as_ref()
-            .map(|row| setting.value(row))
-    };
+    let value = |index: &usize| setting.value(configurations[*index].line());
     let values = distinct(order.iter().map(value));
     order.sort_by_cached_key(|index| values.iter().position(|known| *known == value(index)));
     order.sort_by(|one, other| rank(one).total_cmp(&rank(other)));
@@ -54,7 +36,7 @@ fn ranked(configurations: &[Configuration], setting: Setting, data: &Data) -> Ve
 
 /// Pairs each configuration with every base that differs from it only in `setting`. A configuration
 /// becomes a base if no earlier base matches it, in the order of [`Setting::rank`].
-pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &Data) -> Matches {
+fn index_pairs(configurations: &[Configuration], setting: Setting, data: &Data) -> Vec<[usize; 2]> {
     let mut bases: Vec<usize> = Vec::new();
     let mut index_pairs: Vec<[usize; 2]> = Vec::new();
     for index in ranked(configurations, setting, data) {
@@ -72,19 +54,23 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
         index_pairs.extend(partners.into_iter().map(|base| [base, index]));
     }
     index_pairs.sort_by_key(|[base, _]| *base);
+    index_pairs
+}
 
-    let all_rows = with_settings(
-        configurations
+/// Compares the configurations that differ only in `setting`, and notes those without a partner.
+pub(super) fn compare(
+    comparison: &mut Comparison,
+    configurations: &[Configuration],
+    setting: Setting,
+    data: &Data,
+) {
+    let index_pairs = index_pairs(configurations, setting, data);
+    let partners = || {
+        index_pairs
             .iter()
-            .filter_map(|configuration| configuration.row.as_ref()),
-    );
-    let to_pair =
-        |both: &[usize; 2]| pair(both.map(|index| &configurations[index]), setting, &all_rows);
-    let unpaired =
-        (0..configurations.len()).filter(|index| !index_pairs.as_flattened().contains(index));
-    let base_rows = index_pairs
-        .iter()
-        .filter_map(|[base, _]| configurations[*base].row.as_ref());
+            .map(|both| both.map(|index| &configurations[index]))
+    };
+    let base_rows = partners().map(|[base, _]| base.line());
     let baselines = distinct(base_rows.map(|row| {
         if setting.is_load() {
             // The value of a load setting names its unit, as in `8 clients`, so the setting's name
@@ -94,12 +80,20 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
             format!("{} {}", setting.name(), setting.value(row))
         }
     }));
-    Matches {
-        pairs: index_pairs.iter().filter_map(to_pair).collect(),
-        baselines,
-        gaps: missing_partner_messages(configurations, &index_pairs, setting),
-        unpaired: unpaired.map(|index| configurations[index].name()).collect(),
+    comparison.baseline = baselines.join(" or ");
+    if partners().any(|[base, other]| directories(base) != directories(other)) {
+        comparison.warnings.push(DIFFERENT_DIRECTORIES.to_owned());
     }
+    let delay_warning = partners().find_map(|[base, other]| base.delay_warning(other));
+    comparison.warnings.extend(delay_warning);
+    comparison.gaps = missing_partner_messages(configurations, &index_pairs, setting);
+    let all_rows = with_settings(configurations.iter().map(Configuration::line));
+    let pairs = partners().map(|both| pair(both, setting, &all_rows));
+    comparison.compare_pairs(pairs.collect());
+    let unpaired =
+        (0..configurations.len()).filter(|index| !index_pairs.as_flattened().contains(index));
+    let names = unpaired.map(|index| configurations[index].name());
+    comparison.add_unpaired(A_AND_B[0], names.collect());
 }
 
 /// Returns a message for each cluster configuration that lacks a partner of the other build, or of
@@ -110,7 +104,7 @@ fn missing_partner_messages(
     setting: Setting,
 ) -> Vec<String> {
     let value = |index: usize| {
-        let row = configurations[index].row.as_ref()?;
+        let row = configurations[index].line();
         if is_null_system(row) || row.is_stress() {
             return None;
         }
@@ -144,8 +138,7 @@ struct SystemOrder {
 
 /// Orders systems as the user named them, with `null` last. `suite.toml` lists them in that order.
 /// Without that file, the first trial shows the order, unless a system could not run.
-fn system_sort_key(configuration: &Configuration, data: &Data) -> Option<SystemOrder> {
-    let row = configuration.row.as_ref()?;
+fn system_sort_key(row: &RunLine, data: &Data) -> Option<SystemOrder> {
     let runs = runs_in_planned_order(data);
     let first_run = runs
         .iter()
@@ -161,11 +154,8 @@ fn system_sort_key(configuration: &Configuration, data: &Data) -> Option<SystemO
 
 /// Returns the indexes of the directories from which a configuration's trials come.
 fn directories(configuration: &Configuration) -> BTreeSet<usize> {
-    configuration
-        .trials
-        .iter()
-        .map(|trial| trial.directory)
-        .collect()
+    let trials = configuration.trials.iter();
+    trials.map(|trial| trial.round.source).collect()
 }
 
 /// Labels the pair by what changes, for example `telegraft ×1 → ×3` or
@@ -174,9 +164,8 @@ fn pair(
     [base, other]: [&Configuration; 2],
     setting: Setting,
     all_rows: &[RowWithSettings<'_>],
-) -> Option<Pair> {
-    let from = base.row.as_ref()?;
-    let to = other.row.as_ref()?;
+) -> Pair {
+    let [from, to] = [base, other].map(Configuration::line);
     let system = match setting {
         Setting::System => arrow(
             &system_and_replicas_label(from),
@@ -202,13 +191,12 @@ fn pair(
     if !directory_names.is_empty() {
         distinguishing_settings.push(format!("in {}", directory_names.join(" and ")));
     }
-    Some(Pair {
+    Pair {
         names: Some(side_wording(from, to, setting, &distinguishing_settings)),
         system: [vec![system], distinguishing_settings].concat().join(", "),
-        directories_differ: directories(base) != directories(other),
         may_be_interleaved: true,
         ..base.pair_with(other)
-    })
+    }
 }
 
 /// Returns the words for a sentence about the values of a setting, for example `telegraft ×3`,
@@ -259,9 +247,7 @@ fn side_wording(
 /// Whether two configurations differ in `setting`, in no other setting, and were
 /// measured with the same machine and build.
 fn are_partners(one: &Configuration, other: &Configuration, setting: Setting) -> bool {
-    let (Some(a), Some(b)) = (&one.row, &other.row) else {
-        return false;
-    };
+    let [a, b] = [one, other].map(Configuration::line);
     if one.machine_and_build != other.machine_and_build || setting.value(a) == setting.value(b) {
         return false;
     }

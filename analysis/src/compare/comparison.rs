@@ -5,7 +5,6 @@ use telegraft_formats::results::{OrOther, Problem, RunLine, RunVerdict};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::counted;
 
-use super::distortions::SideDoubt;
 use super::judgement::Regressions;
 use super::pairs::{Pair, Selection};
 use super::rows::{self, Correction, MetricRow};
@@ -17,13 +16,15 @@ use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::situations::SituationOutcome;
 use crate::lists::{distinct, text_if};
+use crate::report::document::Doubt;
 use crate::report::sections::precision::shortfalls;
 use crate::report::wording::load::poll_notes;
 
 /// What the two sides of a comparison are.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Compared {
     /// Equal configurations from two sources.
+    #[default]
     Sides,
     /// Equal configurations from the first and the last of several sources.
     Trend,
@@ -44,7 +45,7 @@ impl Compared {
 pub(super) const A_AND_B: [&str; 2] = ["A", "B"];
 
 /// A comparison. Its lists keep the order of the files.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Comparison {
     pub(super) compared: Compared,
     /// The names of both sides, with all directories.
@@ -75,8 +76,8 @@ pub struct Comparison {
     pub(super) failed: Vec<InvalidRun>,
     /// Facts that may invalidate the comparison.
     pub(super) warnings: Vec<String>,
-    /// Why a report would mark the compared configurations.
-    pub(super) doubts: Vec<SideDoubt>,
+    /// Why a report would mark the compared configurations, each with the letter of its side.
+    pub(super) doubts: Vec<(&'static str, Doubt)>,
     /// Messages about missing metrics or runs, which make a check for regressions incomplete.
     pub(super) gaps: Vec<String>,
     /// Other differences between the sides.
@@ -126,23 +127,8 @@ impl Comparison {
             baseline: sides[0].clone(),
             sides,
             letters: A_AND_B,
-            has_other_tool: false,
-            systems_differ: false,
             noise,
-            pairs: Vec::new(),
-            rows: Vec::new(),
-            stalls: Vec::new(),
-            unpaired: Vec::new(),
-            invalid: Vec::new(),
-            failed: Vec::new(),
-            warnings: Vec::new(),
-            doubts: Vec::new(),
-            gaps: Vec::new(),
-            other_differences: Vec::new(),
-            poll_notes: Vec::new(),
-            problems: Vec::new(),
-            trend: None,
-            regressions: None,
+            ..Comparison::default()
         }
     }
 
@@ -175,6 +161,11 @@ impl Comparison {
             "no run of {side_name} is valid ({})",
             reasons.join(", ")
         ))
+    }
+
+    /// Puts letters in brackets after a space, if the sides have different sources.
+    pub(super) fn side_suffix(&self, letters: &str) -> String {
+        text_if(!self.compared.has_one_source(), format!(" ({letters})"))
     }
 
     /// Sets the names of both sides in sentences.
@@ -222,10 +213,8 @@ impl Comparison {
     /// Notes what is wrong with the runs and files of all sides. Each side comes with its letter.
     pub(super) fn add_notes(&mut self, sides: impl IntoIterator<Item = (&'static str, Side)>) {
         let sides: Vec<_> = sides.into_iter().collect();
-        let runs = sides.iter().flat_map(|(_, side)| match side {
-            Side::Results(data) => &data.runs[..],
-            Side::OtherTool(_) => &[],
-        });
+        let results = sides.iter().filter_map(|(_, side)| side.data());
+        let runs = results.flat_map(|data| &data.runs);
         self.warnings.extend(mixed_throughput_rules_warning(runs));
         for (letter, side) in sides {
             match side {
@@ -245,11 +234,7 @@ impl Comparison {
                     for clause in [data.missing_runs(), data.program_changes()].concat() {
                         self.warnings.push(format!("{in_side}{clause}"));
                     }
-                    for note in poll_notes(&data) {
-                        if !self.poll_notes.contains(&note) {
-                            self.poll_notes.push(note);
-                        }
-                    }
+                    self.poll_notes.extend(poll_notes(&data));
                     self.gaps.extend(data.unfinished());
                     for shortfall in shortfalls(&data) {
                         if shortfall.is_unfinished {

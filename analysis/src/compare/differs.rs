@@ -5,10 +5,13 @@ use std::time::SystemTime;
 
 use telegraft_formats::results::utc;
 
+use super::other_tools::SAME_TOOL;
 use super::side::Side;
 use crate::input::data::Data;
 use crate::input::machine_and_build::{BUILD, HOST, MACHINE, OfEnvironment};
 use crate::input::run::Run;
+use crate::lists::present;
+use crate::number::{sig3, spread};
 
 /// The warning if values of a setting were measured in different directories.
 pub(super) const DIFFERENT_DIRECTORIES: &str = "some values of the setting come from different directories, \
@@ -19,7 +22,7 @@ pub(super) const SAME_BINARY: &str =
     "the baseline and the current build are the same binary, so the builds cannot differ";
 
 /// The warning if the sides come from different tools.
-pub(super) const OTHER_TOOL: &str = "different tools measured the sides, with different loads on \
+const OTHER_TOOL: &str = "different tools measured the sides, with different loads on \
      different systems: the cause of any difference is unknown";
 
 /// The warning for directories that were measured one after the other.
@@ -103,7 +106,7 @@ impl BothSides<'_> {
         }
         let median_fsync_us = |data: &Data| {
             let environments = data.environments();
-            crate::number::spread(environments.map(|environment| environment.fdatasync.p50_us))
+            spread(environments.map(|environment| environment.fdatasync.p50_us))
                 .map(|spread| spread.median)
         };
         if let [Some(a), Some(b)] = self.data.map(median_fsync_us)
@@ -112,8 +115,8 @@ impl BothSides<'_> {
             warnings.push(format!(
                 "disk latency also changed: before the runs, an fdatasync took {} ms ({letter_a}) and {} ms \
                  ({letter_b})",
-                crate::number::sig3(a / 1000.0),
-                crate::number::sig3(b / 1000.0)
+                sig3(a / 1000.0),
+                sig3(b / 1000.0)
             ));
         }
         warnings
@@ -158,6 +161,16 @@ impl BothSides<'_> {
             "{letter_a} was measured from {a_from} to {a_to}, {letter_b} from {b_from} to {b_to}: machine \
              drift can look like a change in the program"
         ))
+    }
+}
+
+/// Returns the facts that may invalidate a comparison with the output of another tool.
+pub(super) fn other_tool_warnings(a: &Side, b: &Side) -> Vec<String> {
+    match (a, b) {
+        (Side::OtherTool(a), Side::OtherTool(b)) if a.has_same_tool(b) => {
+            present([a.shared_trials_warning(b), Some(SAME_TOOL.to_owned())])
+        }
+        _ => vec![OTHER_TOOL.to_owned()],
     }
 }
 

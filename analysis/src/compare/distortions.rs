@@ -8,16 +8,8 @@ use crate::groups::distortion::Distortion;
 use crate::groups::disturbance::DisturbanceKind;
 use crate::groups::group::Group;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by};
+use crate::lists::{distinct, grouped_by, join_non_empty};
 use crate::report::document::Doubt;
-
-/// A doubt on a configuration of one side.
-#[derive(Debug)]
-pub(super) struct SideDoubt {
-    /// The letter of the side.
-    pub(super) side: &'static str,
-    pub(super) doubt: Doubt,
-}
 
 /// Returns the distortions of the included ones among `runs`, because only these are compared. It
 /// leaves out those that the warnings on the runs' causes name. `groups` cover the whole result.
@@ -47,7 +39,7 @@ fn names(cause: Cause, distortion: Distortion) -> bool {
 
 impl Comparison {
     /// Returns the doubts on both sides of all pairs, except for stalls that the comparison counts.
-    pub(super) fn doubts_of_pairs(&self) -> Vec<SideDoubt> {
+    pub(super) fn doubts_of_pairs(&self) -> Vec<(&'static str, Doubt)> {
         let mut found = Vec::new();
         for (index, pair) in self.pairs.iter().enumerate() {
             let stalls = self.stalls.iter().find(|stalls| stalls.pair == index);
@@ -57,7 +49,7 @@ impl Comparison {
                     let is_stall =
                         doubt.distortion == Distortion::Disturbance(DisturbanceKind::Stall);
                     if !(is_stall && counts_stalls) {
-                        found.push(SideDoubt { side, doubt });
+                        found.push((side, doubt));
                     }
                 }
             }
@@ -67,29 +59,23 @@ impl Comparison {
 
     /// Gives each reason with its configurations: `lost quorum: failover, telegraft ×3 (A, C)`.
     pub(super) fn distortion_warnings(&self) -> Vec<String> {
-        let reasons = grouped_by(&self.doubts, |found| found.doubt.distortion.to_string());
-        let warning = |same_reason: &Vec<&SideDoubt>| {
-            let configurations = grouped_by(same_reason.iter().copied(), |found| {
-                found.doubt.subject.clone()
+        let mut warnings = Vec::new();
+        for same_reason in grouped_by(&self.doubts, |(_, doubt)| doubt.distortion.to_string()) {
+            let (_, first) = same_reason[0];
+            let configurations = grouped_by(same_reason, |(_, doubt)| &doubt.subject);
+            let names = configurations.iter().map(|sides| {
+                let (_, doubt) = sides[0];
+                let mut letters = distinct(sides.iter().map(|(letter, _)| *letter));
+                // AA follows Z.
+                letters.sort_by_key(|letter| (letter.len(), *letter));
+                doubt.subject.clone() + &self.side_suffix(&letters.join(", "))
             });
-            let names: Vec<String> = configurations
-                .iter()
-                .map(|sides| self.name_with_sides(sides))
-                .collect();
-            format!("{}: {}", same_reason[0].doubt.distortion, names.join("; "))
-        };
-        reasons.iter().map(warning).collect()
-    }
-
-    /// Names the one configuration of `doubts`, and its sides if they have different sources.
-    fn name_with_sides(&self, doubts: &[&SideDoubt]) -> String {
-        let name = &doubts[0].doubt.subject;
-        if self.compared.has_one_source() {
-            return name.clone();
+            warnings.push(format!(
+                "{}: {}",
+                first.distortion,
+                join_non_empty(names, "; ")
+            ));
         }
-        let mut letters = distinct(doubts.iter().map(|found| found.side));
-        // AA follows Z.
-        letters.sort_by_key(|letter| (letter.len(), *letter));
-        format!("{name} ({})", letters.join(", "))
+        warnings
     }
 }

@@ -6,7 +6,7 @@
 
 use telegraft_formats::results::PositionRow;
 
-use super::trial::{Limits, Reading, Statistic, TrialValue};
+use super::trial::{Reading, Statistic, TrialValue};
 
 use crate::input::run::Run;
 
@@ -19,16 +19,12 @@ pub(super) fn readings(run: &Run) -> Vec<Reading> {
     if run.is_stress() {
         return Vec::new();
     }
+    let seconds = Some(run.config().duration_s);
     let reading = |statistic, time, is_lower_bound, resolution| Reading {
-        op: FAULT.to_owned(),
-        statistic,
-        value: TrialValue::Rate(time, 1.0),
         resolution,
-        limits: Limits {
-            is_lower_bound,
-            lost_quorum: run.lost_quorum(),
-        },
-        seconds: Some(run.config().duration_s),
+        is_lower_bound,
+        lost_quorum: run.lost_quorum(),
+        ..Reading::new(FAULT, statistic, TrialValue::Rate(time, 1.0), seconds)
     };
     let outage = run.outage().map(|outage| {
         // An ordinary gap counts as 0, although the fault may have caused it.

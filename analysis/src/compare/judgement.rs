@@ -3,7 +3,7 @@
 use super::rows::OperationKey;
 
 /// The result of [`Comparison::find_regressions`](super::Comparison::find_regressions).
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Regressions {
     /// The largest change for the worse that is accepted, as a fraction.
     pub limit: f64,
@@ -36,19 +36,6 @@ pub enum Judgement {
 }
 
 impl Regressions {
-    pub(super) fn new(limit: f64) -> Self {
-        Regressions {
-            limit,
-            found: Vec::new(),
-            not_judged: Vec::new(),
-            judged: 0,
-            without_baseline: 0,
-            rows: Vec::new(),
-            stalls: Vec::new(),
-            cited_operations: Vec::new(),
-        }
-    }
-
     /// Returns the judgement on all rows together.
     pub fn judgement(&self) -> Judgement {
         if !self.found.is_empty() {

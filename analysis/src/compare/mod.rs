@@ -88,49 +88,32 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
     comparison.has_other_tool = a.is_other_tool() || b.is_other_tool();
     let configurations_a = a.configurations();
     let configurations_b = b.configurations();
-    let (pairs, unpaired) = match (&a, &b) {
-        (Side::Results(one), Side::Results(other)) => {
-            let both = BothSides {
-                data: [one, other],
-                letters,
-            };
-            comparison.systems_differ = both.systems_differ();
-            comparison.warnings = both.warnings();
-            comparison.other_differences = both.expected_differences();
-            let matching = pairs::matches(&configurations_a, &configurations_b);
-            let lettered = matching
-                .pairs
-                .iter()
-                .map(|[a, b]| [(letters[0], *a), (letters[1], *b)]);
-            comparison.warnings.extend(pairs::match_warnings(lettered));
-            (
-                matching.pairs.iter().map(|[a, b]| a.pair_with(b)).collect(),
-                matching.unmatched,
-            )
+    let pairs = if let (Side::Results(one), Side::Results(other)) = (&a, &b) {
+        let both = BothSides {
+            data: [one, other],
+            letters,
+        };
+        comparison.systems_differ = both.systems_differ();
+        comparison.warnings = both.warnings();
+        comparison.other_differences = both.expected_differences();
+        let matching = pairs::matches(&configurations_a, &configurations_b);
+        let lettered = matching
+            .pairs
+            .iter()
+            .map(|[a, b]| [(letters[0], *a), (letters[1], *b)]);
+        comparison.warnings.extend(pairs::match_warnings(lettered));
+        for (letter, names) in letters.into_iter().zip(matching.unmatched) {
+            comparison.add_unpaired(letter, names);
         }
-        (Side::OtherTool(one), Side::OtherTool(other)) if one.has_same_tool(other) => {
-            comparison.warnings.extend(one.shared_trials_warning(other));
-            comparison.warnings.push(other_tools::SAME_TOOL.to_owned());
-            (
-                pairs::cross_product(&configurations_a, &configurations_b),
-                Default::default(),
-            )
-        }
-        _ => {
-            comparison.warnings.push(differs::OTHER_TOOL.to_owned());
-            (
-                pairs::cross_product(&configurations_a, &configurations_b),
-                Default::default(),
-            )
-        }
+        matching.pairs.iter().map(|[a, b]| a.pair_with(b)).collect()
+    } else {
+        comparison.warnings = differs::other_tool_warnings(&a, &b);
+        pairs::cross_product(&configurations_a, &configurations_b)
     };
     comparison
         .gaps
         .extend(differs::shared_runs([&a, &b], letters));
     comparison.compare_pairs(pairs);
-    for (letter, names) in letters.into_iter().zip(unpaired) {
-        comparison.add_unpaired(letter, names);
-    }
     comparison.add_notes(letters.into_iter().zip([a, b]));
     Ok(comparison)
 }
@@ -154,19 +137,7 @@ pub fn by(
         SuiteParts::Pooled
     };
     let configurations = pairs::configurations_by_machine_and_build(&data, parts);
-    let matches = by_setting::pairs(&configurations, setting, &data);
-    comparison.baseline = matches.baselines.join(" or ");
-    if matches.pairs.iter().any(|pair| pair.directories_differ) {
-        comparison
-            .warnings
-            .push(differs::DIFFERENT_DIRECTORIES.to_owned());
-    }
-    let delay_warning = matches
-        .pairs
-        .iter()
-        .find_map(|pair| pair.delay_warning.clone());
-    comparison.warnings.extend(delay_warning);
-    comparison.gaps.extend(matches.gaps);
+    by_setting::compare(&mut comparison, &configurations, setting, &data);
     let mut versions = data.runs.iter().filter_map(Run::baseline_version);
     if let Some(first) = versions.next()
         && let Some(other) = versions.find(|version| *version != first)
@@ -180,8 +151,6 @@ pub fn by(
     if setting == Setting::Build && versions.any(|version| version.ends_with(SAME_BUILD)) {
         comparison.warnings.push(differs::SAME_BINARY.to_owned());
     }
-    comparison.compare_pairs(matches.pairs);
-    comparison.add_unpaired(A_AND_B[0], matches.unpaired);
     comparison.add_notes([(A_AND_B[0], Side::Results(Box::new(data)))]);
     Ok(comparison)
 }
@@ -196,9 +165,9 @@ pub fn halves(directories: &[PathBuf], noise: f64) -> Result<Comparison, Analysi
     let sides = ["odd trials", "even trials"].map(str::to_owned);
     let mut comparison = Comparison::new(Compared::Halves, sides, noise);
     let configurations = pairs::configurations_by_machine_and_build(&data, SuiteParts::Pooled);
-    let halves = pairs::halves(&configurations);
-    comparison.compare_pairs(halves.pairs);
-    comparison.add_unpaired(A_AND_B[0], halves.unpaired);
+    let (pairs, unpaired) = pairs::halves(&configurations);
+    comparison.compare_pairs(pairs);
+    comparison.add_unpaired(A_AND_B[0], unpaired);
     comparison.add_notes([(A_AND_B[0], Side::Results(Box::new(data)))]);
     Ok(comparison)
 }

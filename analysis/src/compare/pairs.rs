@@ -30,7 +30,7 @@ use crate::report::wording::notes;
 
 /// A configuration and its trials. A configuration without an included trial is kept too, so that the
 /// comparison can name it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Configuration {
     /// A row of `runs.csv` with the configuration's settings; `None` if another tool, such as
     /// `hey`, measured it.
@@ -71,11 +71,6 @@ pub(super) struct Pair {
     /// Whether the trials of the two sides may have been interleaved, so that they can be paired
     /// ([`crate::groups::pairing`]).
     pub(super) may_be_interleaved: bool,
-    /// Whether the trials of the two sides come from different directories.
-    pub(super) directories_differ: bool,
-    /// The warning if the two sides simulate delays by different mechanisms; see
-    /// [`Configuration::delay_warning`].
-    pub(super) delay_warning: Option<String>,
     /// Why a report would mark the configuration of each side.
     pub(super) doubts: [Vec<Doubt>; 2],
     pub(super) facts: [RowFacts; 2],
@@ -201,20 +196,18 @@ impl SideWording {
 
 impl Configuration {
     /// Creates the configuration of another tool.
-    pub(super) fn from_other_tool(workload: &str, system: &str, trials: Vec<Trial>) -> Self {
+    pub(super) fn from_other_tool(tool: &str, trials: Vec<Trial>) -> Self {
         Configuration {
-            row: None,
-            workload: workload.to_owned(),
-            system: system.to_owned(),
+            workload: tool.to_owned(),
+            system: tool.to_owned(),
             trials,
-            machine_and_build: 0,
-            pool: 0,
-            directory: None,
-            system_file: None,
-            definition: Definition::default(),
-            distortions: Vec::new(),
-            facts: RowFacts::default(),
+            ..Configuration::default()
         }
+    }
+
+    /// Returns the row of a configuration from a result directory.
+    pub(super) fn line(&self) -> &RunLine {
+        self.row.as_ref().expect("only other tools have no row")
     }
 
     pub(super) fn name(&self) -> String {
@@ -227,10 +220,6 @@ impl Configuration {
             subject: format!("{}, {}", self.workload, self.system),
         };
         self.distortions.iter().map(doubt).collect()
-    }
-
-    fn hash(&self) -> Option<&str> {
-        self.row.as_ref().map(|row| row.config_hash.as_str())
     }
 
     fn is_null_system(&self) -> bool {
@@ -262,11 +251,18 @@ impl Configuration {
     /// Whether two directories measured the same configuration: equal hash, workload, system,
     /// replicas and mechanism of delays.
     pub(super) fn is_same(&self, other: &Configuration) -> bool {
-        other.hash() == self.hash()
-            && other.delay_mechanism() == self.delay_mechanism()
-            && other.workload == self.workload
-            && other.row.as_ref().map(system_and_replicas)
-                == self.row.as_ref().map(system_and_replicas)
+        let [own_hash, other_hash] =
+            [self, other].map(|side| Some(&side.row.as_ref()?.config_hash));
+        own_hash == other_hash
+            && self.delay_mechanism() == other.delay_mechanism()
+            && self.is_similar(other)
+    }
+
+    /// Whether two configurations have the same workload, system and replicas.
+    fn is_similar(&self, other: &Configuration) -> bool {
+        let [own_cluster, other_cluster] =
+            [self, other].map(|side| side.row.as_ref().map(|row| (&row.system, row.replicas)));
+        self.workload == other.workload && own_cluster == other_cluster
     }
 
     /// Pairs the configuration with the same one from another directory.
@@ -282,8 +278,6 @@ impl Configuration {
             },
             sides: [self, other].map(|side| side.trials.clone()),
             may_be_interleaved: false,
-            directories_differ: true,
-            delay_warning: self.delay_warning(other),
             doubts: [self, other].map(Configuration::doubts),
             facts: [self, other].map(|side| RowFacts {
                 name: side.name(),
@@ -369,7 +363,7 @@ impl Configuration {
             Aspect::Connections | Aspect::Of(Setting::Clients) => differing_connections,
             _ => false,
         };
-        if a.workload != b.workload || system_and_replicas(a) != system_and_replicas(b) {
+        if !self.is_similar(other) {
             return false;
         }
         let method_differs = self.trial_length() != other.trial_length()
@@ -402,16 +396,8 @@ impl Configuration {
             return None;
         }
         let own_candidates = own_side.iter().filter(|own| similar(own, others[index]));
-        if own_candidates.count() == 1 {
-            Some(index)
-        } else {
-            None
-        }
+        (own_candidates.count() == 1).then_some(index)
     }
-}
-
-fn system_and_replicas(row: &RunLine) -> (&str, usize) {
-    (row.system.as_str(), row.replicas)
 }
 
 /// How long the trials of a configuration are.
@@ -542,66 +528,49 @@ fn group_into_configurations(
         };
         (&row.config_hash, &row.workload, system, part, pool(run))
     });
-    let configuration = |runs: Vec<&Run>| Configuration {
-        row: Some(runs[0].config().clone()),
-        workload: runs[0].config().workload.clone(),
-        system: String::new(),
-        trials: runs.iter().map(|run| trial::from_run(run, data)).collect(),
-        machine_and_build: machine_and_build(runs[0]),
-        pool: pool(runs[0]),
-        directory: None,
-        system_file: system_file(data, runs[0]),
-        definition: Definition::new(data, runs[0]),
-        distortions: distortions::of_included_runs(&runs, &report_groups),
-        facts: notes::facts(&Group::new(runs), String::new()),
-    };
-    let mut configurations: Vec<Configuration> = groups.into_iter().map(configuration).collect();
-    let rows: Vec<RunLine> = configurations
-        .iter()
-        .filter_map(|configuration| configuration.row.clone())
-        .collect();
-    let all_rows = with_settings(&rows);
-    let pools: Vec<usize> = configurations
-        .iter()
-        .map(|configuration| configuration.pool)
-        .collect();
-    let origins: Vec<usize> = configurations
-        .iter()
-        .map(|configuration| configuration.machine_and_build)
-        .collect();
-    for configuration in &mut configurations {
-        if let Some(row) = &configuration.row {
-            configuration.system = [
-                vec![system_and_replicas_label(row)],
-                distinguishing_settings(row, &all_rows, None),
-            ]
-            .concat()
-            .join(", ");
-            let is_elsewhere = |index: &usize| {
-                rows[*index].config_hash == row.config_hash && pools[*index] != configuration.pool
-            };
-            let elsewhere: Vec<usize> = (0..rows.len()).filter(is_elsewhere).collect();
-            if !elsewhere.is_empty() {
-                let directory = &data.sources[configuration.pool].name;
-                configuration.system += &format!(", in {directory}");
-                let origin = configuration.machine_and_build;
-                if elsewhere.iter().any(|index| origins[*index] == origin) {
-                    configuration.directory = Some(directory.clone());
-                }
-            }
+    let rows = with_settings(groups.iter().map(|runs| runs[0].config()));
+    let first_runs: Vec<&Run> = groups.iter().map(|runs| runs[0]).collect();
+    let mut configurations = Vec::new();
+    for runs in groups {
+        let first = runs[0];
+        let row = first.config();
+        let mut label = vec![system_and_replicas_label(row)];
+        label.extend(distinguishing_settings(row, &rows, None));
+        let elsewhere = first_runs.iter().filter(|other| {
+            other.config().config_hash == row.config_hash && pool(other) != pool(first)
+        });
+        let origins: Vec<usize> = elsewhere.map(|other| machine_and_build(other)).collect();
+        let directory = &data.sources[pool(first)].name;
+        if !origins.is_empty() {
+            label.push(format!("in {directory}"));
         }
+        configurations.push(Configuration {
+            row: Some(row.clone()),
+            workload: row.workload.clone(),
+            system: label.join(", "),
+            trials: runs.iter().map(|run| trial::from_run(run, data)).collect(),
+            machine_and_build: machine_and_build(first),
+            pool: pool(first),
+            directory: origins
+                .contains(&machine_and_build(first))
+                .then(|| directory.clone()),
+            system_file: system_file(data, first),
+            definition: Definition::new(data, first),
+            distortions: distortions::of_included_runs(&runs, &report_groups),
+            facts: notes::facts(&Group::new(runs), String::new()),
+        });
     }
-    let workloads: Vec<String> = configurations
-        .iter()
-        .map(|configuration| configuration.workload.clone())
-        .collect();
-    configurations.sort_by_key(|configuration| {
-        let workload = workloads
+    configurations.sort_by_cached_key(|configuration| {
+        let row = configuration.line();
+        let workload = rows
             .iter()
-            .position(|name| *name == configuration.workload);
-        let row = configuration.row.as_ref();
-        let system = row.map(|row| (is_null_system(row), row.system.clone(), row.replicas));
-        (workload, system)
+            .position(|(other, _)| other.workload == row.workload);
+        (
+            workload,
+            is_null_system(row),
+            row.system.clone(),
+            row.replicas,
+        )
     });
     configurations
 }
@@ -675,13 +644,9 @@ pub(super) fn matches<'a>(a: &'a [Configuration], b: &'a [Configuration]) -> Sid
             matched.push([one, candidates[index]]);
         }
     }
-    let unmatched = [
-        unmatched_names(a, b, &matched),
-        unmatched_names(b, a, &matched),
-    ];
     SideMatching {
+        unmatched: [[a, b], [b, a]].map(|[side, other]| unmatched_names(side, other, &matched)),
         pairs: matched,
-        unmatched,
     }
 }
 
@@ -708,17 +673,11 @@ fn unmatched_names(
 /// Describes how a configuration differs from the first one on the other side with the same
 /// workload, system and replicas. Returns an empty text if there is none.
 fn difference_from_similar(configuration: &Configuration, other_side: &[Configuration]) -> String {
-    let Some(row) = &configuration.row else {
+    let mut others = other_side.iter();
+    let Some(counterpart) = others.find(|other| other.is_similar(configuration)) else {
         return String::new();
     };
-    let mut similar = other_side
-        .iter()
-        .filter_map(|other| Some((other, other.row.as_ref()?)));
-    let Some((counterpart, other)) = similar.find(|(_, other)| {
-        other.workload == row.workload && system_and_replicas(other) == system_and_replicas(row)
-    }) else {
-        return String::new();
-    };
+    let [row, other] = [configuration, counterpart].map(Configuration::line);
     let named_settings = |row: &RunLine| {
         let named = settings(row).into_iter();
         let mut named: Vec<_> = named
@@ -772,31 +731,25 @@ pub(super) fn arrow(from: &str, to: &str) -> String {
     }
 }
 
-/// The configurations, split into odd and even trials.
-pub(super) struct Halves {
-    pub(super) pairs: Vec<Pair>,
-    /// The names of the configurations that have no included trial in one half.
-    pub(super) unpaired: Vec<String>,
-}
-
 /// Splits the trials of each configuration into odd and even ones. Their differences show how much
-/// equal configurations differ by chance.
-pub(super) fn halves(configurations: &[Configuration]) -> Halves {
+/// equal configurations differ by chance. Also names the configurations that have no included
+/// trial in one half.
+pub(super) fn halves(configurations: &[Configuration]) -> (Vec<Pair>, Vec<String>) {
     let mut pairs = Vec::new();
     let mut unpaired = Vec::new();
     for configuration in configurations {
         let trials = configuration.trials.iter().cloned();
-        let (odd, even): (Vec<Trial>, Vec<Trial>) = trials.partition(|trial| trial.number % 2 == 1);
+        let (odd, even): (Vec<Trial>, Vec<Trial>) =
+            trials.partition(|trial| trial.round.trial % 2 == 1);
         let all_invalid = |half: &[Trial]| half.iter().all(|trial| trial.is_excluded);
         if all_invalid(&odd) || all_invalid(&even) {
             unpaired.push(configuration.name());
         } else {
             pairs.push(Pair {
                 sides: [odd, even],
-                directories_differ: false,
                 ..configuration.pair_with(configuration)
             });
         }
     }
-    Halves { pairs, unpaired }
+    (pairs, unpaired)
 }

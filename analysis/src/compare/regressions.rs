@@ -10,7 +10,7 @@ use telegraft_formats::results::{Reason, Row as _, RunRow};
 use super::comparison::{Compared, Comparison};
 use super::judgement::{Judgement, Regressions};
 use super::pairs::{PairKind, Selection, name};
-use super::rows::{Correction, MetricRow, OperationKey, SideSample, Untestable};
+use super::rows::{Correction, MetricRow, SideSample, Untestable};
 use super::stalls::Stalls;
 use super::trial::Statistic;
 use super::write::describe_row;
@@ -18,12 +18,6 @@ use crate::lists::distinct;
 use crate::number::sig3;
 use crate::report::wording::phrases::pluralize;
 use crate::stats::{ALPHA, Better, MIN_TRIALS, Verdict};
-
-/// A loss that is not a proven regression, but makes the check incomplete.
-struct UnprovenLoss {
-    operation: OperationKey,
-    text: String,
-}
 
 impl Comparison {
     /// Looks for significant losses whose estimates exceed `limit`, a fraction: less than 1 −
@@ -35,9 +29,7 @@ impl Comparison {
     /// above `limit` is lowered to it.
     pub fn find_regressions(&mut self, limit: f64) -> &Regressions {
         self.noise = self.noise.min(limit);
-        let (rows, stalls) = self.compare(Selection::Included, Correction::Bonferroni);
-        self.rows = rows;
-        self.stalls = stalls;
+        (self.rows, self.stalls) = self.compare(Selection::Included, Correction::Bonferroni);
         let mut regressions = self.check(&self.rows, &self.stalls, limit);
         self.check_outages(&mut regressions);
         if let Some(reason) = self.why_no_trials() {
@@ -50,10 +42,7 @@ impl Comparison {
             self.recheck_with_invalid_runs(&mut regressions);
         }
         if regressions.judgement() == Judgement::Passed {
-            for loss in self.unproven_losses(limit) {
-                regressions.not_judged.push(loss.text);
-                regressions.cited_operations.push(loss.operation);
-            }
+            self.record_unproven_losses(&mut regressions);
         }
         // The rows of a configuration often have the same reason.
         regressions.not_judged = distinct(regressions.not_judged);
@@ -102,7 +91,10 @@ impl Comparison {
     /// Judges each row of the load as measured, and again corrected for machine drift. A row
     /// regresses if both judgements find a loss, and passes if neither does.
     fn check(&self, rows: &[MetricRow], stalls: &[Stalls], limit: f64) -> Regressions {
-        let mut regressions = Regressions::new(limit);
+        let mut regressions = Regressions {
+            limit,
+            ..Regressions::default()
+        };
         let drift = self.machine_drift(rows);
         let speed_ratio = drift.map_or(1.0, |drift| drift.speed_ratio);
         let mut ambiguous_rows = 0;
@@ -148,24 +140,27 @@ impl Comparison {
         regressions
     }
 
-    /// Returns the losses that the intervals do not prove, but that must not pass: very large ones,
+    /// Records the losses that the intervals do not prove, but that must not pass: very large ones,
     /// and those that show only without the stalled trials. One stall among few trials widens an
     /// interval until even a tenfold p99 lies within it. Only two trials may remain without stalls,
     /// so the p-value is used instead of the interval.
-    fn unproven_losses(&self, limit: f64) -> Vec<UnprovenLoss> {
-        let (without_stalls, _) = self.compare(Selection::WithoutStalls, Correction::Bonferroni);
-        let mut losses = significant_losses(&without_stalls, limit);
-        if losses.is_empty() {
-            let severe = severe_losses(&self.rows, limit);
-            if !severe.is_empty() {
-                return severe;
-            }
-            losses = severe_losses(&without_stalls, limit);
+    fn record_unproven_losses(&self, regressions: &mut Regressions) {
+        const WITHOUT_STALLS: &str = "excluding stalled trials, ";
+        let limit = regressions.limit;
+        let (unstalled, _) = self.compare(Selection::WithoutStalls, Correction::Bonferroni);
+        let candidates = [
+            (WITHOUT_STALLS, significant_losses(&unstalled, limit)),
+            ("", severe_losses(&self.rows, limit)),
+            (WITHOUT_STALLS, severe_losses(&unstalled, limit)),
+        ];
+        let found = candidates
+            .into_iter()
+            .find(|(_, losses)| !losses.is_empty());
+        let (prefix, losses) = found.unwrap_or_default();
+        for (row, text) in losses {
+            regressions.not_judged.push(format!("{prefix}{text}"));
+            regressions.cited_operations.push(row.operation_key());
         }
-        for loss in &mut losses {
-            loss.text = format!("excluding stalled trials, {}", loss.text);
-        }
-        losses
     }
 
     /// Returns messages for the second side's failed runs and unreadable rows. If both sides come
@@ -222,11 +217,7 @@ impl Comparison {
                     format!("{configuration}: no valid trials in {b}")
                 } else if self.has_other_tool || rows_in_b.any(|other| other.op == row.op) {
                     regressions.cited_operations.push(row.operation_key());
-                    format!(
-                        "{configuration}, {} {}: not in {b}",
-                        row.op,
-                        row.statistic.label_with_unit()
-                    )
+                    format!("{}: not in {b}", row.name())
                 } else {
                     format!("{configuration}: no `{}` operations in {b}", row.op)
                 }
@@ -238,11 +229,7 @@ impl Comparison {
             Some(_) => {
                 regressions.cited_operations.push(row.operation_key());
                 let why = row.untestable_reason(self.letters).unwrap_or_default();
-                format!(
-                    "{configuration}, {} {}: {why}",
-                    row.op,
-                    row.statistic.label_with_unit()
-                )
+                format!("{}: {why}", row.name())
             }
         };
         regressions.not_judged.push(reason);
@@ -290,7 +277,7 @@ fn has_estimated_loss(row: &MetricRow, limit: f64) -> bool {
 }
 
 /// Describes the losses whose p-values are significant after a Bonferroni correction.
-fn significant_losses(rows: &[MetricRow], limit: f64) -> Vec<UnprovenLoss> {
+fn significant_losses(rows: &[MetricRow], limit: f64) -> Vec<(&MetricRow, String)> {
     let mut losses = Vec::new();
     let tests = rows
         .iter()
@@ -300,17 +287,14 @@ fn significant_losses(rows: &[MetricRow], limit: f64) -> Vec<UnprovenLoss> {
         let p = row.difference.and_then(|difference| difference.mean.p());
         let is_significant = p.is_some_and(|p| p * (tests as f64) < ALPHA);
         if is_significant && has_estimated_loss(row, limit.max(0.0)) {
-            losses.push(UnprovenLoss {
-                operation: row.operation_key(),
-                text: describe_row(row),
-            });
+            losses.push((row, describe_row(row)));
         }
     }
     losses
 }
 
 /// Describes the losses beyond [`severe_loss_threshold`], whether they are significant or not.
-fn severe_losses(rows: &[MetricRow], limit: f64) -> Vec<UnprovenLoss> {
+fn severe_losses(rows: &[MetricRow], limit: f64) -> Vec<(&MetricRow, String)> {
     let mut losses = Vec::new();
     for row in rows {
         if let Some(ratio) = row.ratio()
@@ -323,10 +307,7 @@ fn severe_losses(rows: &[MetricRow], limit: f64) -> Vec<UnprovenLoss> {
             let text = format!(
                 "{configuration}, {op}: the {noun} is {ratio} times the baseline's, but this is inconclusive without more trials"
             );
-            losses.push(UnprovenLoss {
-                operation: row.operation_key(),
-                text,
-            });
+            losses.push((row, text));
         }
     }
     losses

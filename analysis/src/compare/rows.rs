@@ -3,13 +3,13 @@
 use strum::VariantArray;
 
 use super::absolute_change::AbsoluteChange;
-use super::pairs::{self, Pair, PairKind, Selection, SideWording};
-use super::trial::{Limits, Statistic, Trial, TrialValue, is_beside_load};
+use super::pairs::{self, Pair, PairKind, Selection};
+use super::trial::{Reading, Statistic, Trial, TrialValue, is_beside_load};
 use crate::groups::metric::PooledValue;
 use crate::groups::pairing::{Difference, SharedTrials, resolution};
 use crate::input::op::ALL;
 use crate::input::run::Round;
-use crate::lists::distinct;
+use crate::lists::{distinct, listed};
 use crate::number::sig3;
 use crate::stats::{Estimate, Verdict};
 
@@ -21,8 +21,6 @@ const MAX_ROUNDING_ERROR: f64 = 0.005;
 pub(super) struct MetricRow {
     /// The index of the row's pair.
     pub(super) pair: usize,
-    /// The words for the two sides in sentences, copied from [`Pair::names`].
-    pub(super) names: Option<SideWording>,
     pub(super) pair_kind: PairKind,
     /// Whether the row covers all operations of its workload.
     pub(super) is_total: bool,
@@ -54,8 +52,8 @@ pub(super) struct OperationKey {
 /// The trials of one side.
 #[derive(Debug)]
 pub(super) struct SideSample {
-    /// The value in each trial that has the operation.
-    values: Vec<(Round, TrialValue)>,
+    /// The reading of each trial that has the operation.
+    readings: Vec<(Round, Reading)>,
     statistic: Statistic,
     /// If the pooled percentile is beyond the timeout, the number of trials whose own percentile is
     /// beyond it; otherwise 0.
@@ -64,10 +62,11 @@ pub(super) struct SideSample {
     pub(super) estimate: Option<Estimate>,
     /// The mean length of the trials, if that of each is known.
     pub(super) seconds: Option<f64>,
-    /// The coarsest resolution of the trials' values
-    /// ([`Reading::resolution`](super::trial::Reading)).
+    /// The coarsest resolution of the trials' values ([`Reading::resolution`]).
     resolution: f64,
-    pub(super) limits: Limits,
+    /// Whether any trial [measured only a part of the time](Reading::is_lower_bound).
+    pub(super) is_lower_bound: bool,
+    lost_quorum: bool,
 }
 
 /// Why a row cannot be tested. Numbers are indexes of sides.
@@ -165,7 +164,7 @@ fn pair_rows(index: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec
             .each_ref()
             .map(|side| SideSample::from_trials(side, op, statistic));
         let values = in_ratio_order(
-            sides.each_ref().map(|sample| &sample.values[..]),
+            sides.each_ref().map(SideSample::values),
             pair.may_be_interleaved,
         );
         let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
@@ -180,7 +179,7 @@ fn pair_rows(index: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec
         let mut absolute_change = None;
         if untestable.is_none() && difference.is_none() && shared.count() > 0 {
             if statistic.is_fault_time() {
-                let lower_bounds = sides.each_ref().map(|side| side.limits.is_lower_bound);
+                let lower_bounds = sides.each_ref().map(|side| side.is_lower_bound);
                 let resolution = sides[0].resolution.max(sides[1].resolution);
                 absolute_change = AbsoluteChange::new(&shared, lower_bounds, resolution, noise);
             } else {
@@ -195,7 +194,6 @@ fn pair_rows(index: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec
         };
         MetricRow {
             pair: index,
-            names: pair.names.clone(),
             pair_kind: pair.kind,
             is_total,
             is_main: is_main_statistic && (is_total || is_beside_load(op)),
@@ -215,28 +213,20 @@ fn pair_rows(index: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec
 /// Returns the second side's values and then the first's, as a ratio needs them. Unless
 /// `may_be_interleaved`, no trials can be paired.
 pub(super) fn in_ratio_order(
-    sides: [&[(Round, TrialValue)]; 2],
+    sides: [impl IntoIterator<Item = (Round, TrialValue)>; 2],
     may_be_interleaved: bool,
 ) -> [Vec<(Round, TrialValue)>; 2] {
-    if may_be_interleaved {
-        [sides[1].to_vec(), sides[0].to_vec()]
-    } else {
-        unpaired_in_ratio_order(sides)
-    }
-}
-
-fn unpaired_in_ratio_order(sides: [&[(Round, TrialValue)]; 2]) -> [Vec<(Round, TrialValue)>; 2] {
-    [1, 0].map(|side: usize| {
+    let mut sides = sides.map(|side| side.into_iter().collect::<Vec<_>>());
+    if !may_be_interleaved {
         // Trials from different directories are never paired, so give each side its own directory.
-        let round = Round {
-            source: side,
-            trial: 0,
-        };
-        sides[side]
-            .iter()
-            .map(|(_, value)| (round, value.clone()))
-            .collect()
-    })
+        for (source, side) in sides.iter_mut().enumerate() {
+            for (round, _) in side {
+                round.source = source;
+            }
+        }
+    }
+    sides.reverse();
+    sides
 }
 
 /// Compares the second side with the first. Other tools may record their values in coarser steps.
@@ -250,7 +240,7 @@ fn difference(
     let step = a.resolution.max(b.resolution);
     let noise = if a.statistic.is_fault_time() {
         let is_resolved = step == 0.0 || (second - first).abs() > step;
-        let same_quorum = a.limits.lost_quorum == b.limits.lost_quorum;
+        let same_quorum = a.lost_quorum == b.lost_quorum;
         if !(is_resolved && same_quorum && a.supports_ratio() && b.supports_ratio()) {
             return None;
         }
@@ -263,7 +253,7 @@ fn difference(
 
 /// Like [`difference`], for sides whose trials were not interleaved and so cannot be paired.
 pub(super) fn unpaired_difference(sides: [&SideSample; 2], noise: f64) -> Option<Difference> {
-    let values = unpaired_in_ratio_order(sides.map(|sample| &sample.values[..]));
+    let values = in_ratio_order(sides.map(SideSample::values), false);
     let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
     difference(sides, &shared, noise)
 }
@@ -273,8 +263,8 @@ fn untestable(sides: &[SideSample; 2]) -> Option<Untestable> {
     let first_side = |predicate: fn(&SideSample) -> bool| sides.iter().position(predicate);
     if let Some(side) = first_side(|sample| sample.count() == 0) {
         Some(Untestable::Missing(side))
-    } else if sides[0].limits.lost_quorum != sides[1].limits.lost_quorum {
-        first_side(|sample| sample.limits.lost_quorum).map(Untestable::LostQuorum)
+    } else if sides[0].lost_quorum != sides[1].lost_quorum {
+        first_side(|sample| sample.lost_quorum).map(Untestable::LostQuorum)
     } else if sides[0].statistic.is_fault_time() {
         None
     } else if first_side(|sample| sample.trials_beyond_timeout > 0).is_some() {
@@ -282,6 +272,12 @@ fn untestable(sides: &[SideSample; 2]) -> Option<Untestable> {
     } else {
         first_side(|sample| sample.estimate.is_none()).map(Untestable::Zero)
     }
+}
+
+/// Names the sides to which something `applies`: `A and B`.
+pub(super) fn letters_where(letters: [&str; 2], applies: [bool; 2]) -> String {
+    let sides = (0..2).filter(|side| applies[*side]);
+    listed(sides.map(|side| letters[side]), "and")
 }
 
 impl MetricRow {
@@ -358,6 +354,12 @@ impl MetricRow {
         pairs::name(&self.workload, &self.system)
     }
 
+    /// Names the row: `chat: telegraft ×3, send p99 ms`.
+    pub(super) fn name(&self) -> String {
+        let label = self.statistic.label_with_unit();
+        format!("{}, {} {label}", self.configuration(), self.op)
+    }
+
     /// Whether the test uses pairs of trials.
     pub(super) fn is_paired(&self) -> bool {
         self.difference
@@ -399,11 +401,8 @@ impl MetricRow {
         if let Some(change) = self.absolute_change
             && change.verdict().is_none()
         {
-            let sides = letters.into_iter().zip(change.lower_bounds);
-            let bounded: Vec<&str> = sides
-                .filter_map(|(letter, is_bound)| is_bound.then_some(letter))
-                .collect();
-            return Some(format!("lower bound in {}", bounded.join(" and ")));
+            let bounded = letters_where(letters, change.lower_bounds);
+            return Some(format!("lower bound in {bounded}"));
         }
         Some(match self.untestable? {
             Untestable::LostQuorum(side) => format!("lost quorum in {}", letters[side]),
@@ -434,52 +433,40 @@ impl SideSample {
         op: &str,
         statistic: Statistic,
     ) -> SideSample {
-        let mut values = Vec::new();
-        let mut lengths = Vec::new();
-        let mut resolution = 0.0_f64;
-        let mut limits = Limits::default();
-        for trial in trials {
+        let readings = trials.into_iter().filter_map(|trial| {
             let mut readings = trial.readings.iter();
-            if let Some(reading) =
-                readings.find(|reading| reading.op == op && reading.statistic == statistic)
-            {
-                resolution = resolution.max(reading.resolution);
-                limits = limits.union(reading.limits);
-                values.push((trial.round(), reading.value.clone()));
-                lengths.push(reading.seconds);
-            }
-        }
-        let total: Option<f64> = lengths.iter().copied().sum();
-        let seconds = match total {
-            Some(total) if total > 0.0 => Some(total / lengths.len() as f64),
-            _ => None,
-        };
+            let reading = readings.find(|one| one.op == op && one.statistic == statistic)?;
+            Some((trial.round, reading.clone()))
+        });
+        SideSample::new(readings.collect(), statistic)
+    }
+
+    fn new(readings: Vec<(Round, Reading)>, statistic: Statistic) -> SideSample {
+        let all = || readings.iter().map(|(_, reading)| reading);
+        let values: Vec<&TrialValue> = all().map(|reading| &reading.value).collect();
+        let pooled_value = statistic.metric().pool(&values);
+        let unknown = values.iter().filter(|value| value.known().is_none());
+        let total_s: Option<f64> = all().map(|reading| reading.seconds).sum();
         SideSample {
-            seconds,
-            limits,
-            ..SideSample::new(values, statistic, resolution)
+            statistic,
+            trials_beyond_timeout: match pooled_value {
+                PooledValue::BeyondTimeout => unknown.count(),
+                _ => 0,
+            },
+            estimate: pooled_value.known(),
+            seconds: total_s
+                .filter(|total| *total > 0.0)
+                .map(|total| total / values.len() as f64),
+            resolution: all().map(|reading| reading.resolution).fold(0.0, f64::max),
+            is_lower_bound: all().any(|reading| reading.is_lower_bound),
+            lost_quorum: all().any(|reading| reading.lost_quorum),
+            readings,
         }
     }
 
-    fn new(values: Vec<(Round, TrialValue)>, statistic: Statistic, resolution: f64) -> SideSample {
-        let present: Vec<&TrialValue> = values.iter().map(|(_, value)| value).collect();
-        let pooled_value = statistic.metric().pool(&present);
-        let trials_beyond_timeout = match pooled_value {
-            PooledValue::BeyondTimeout => present
-                .iter()
-                .filter(|value| value.known().is_none())
-                .count(),
-            _ => 0,
-        };
-        SideSample {
-            seconds: None,
-            estimate: pooled_value.known(),
-            values,
-            statistic,
-            trials_beyond_timeout,
-            resolution,
-            limits: Limits::default(),
-        }
+    fn values(&self) -> impl Iterator<Item = (Round, TrialValue)> {
+        let readings = self.readings.iter();
+        readings.map(|(round, reading)| (*round, reading.value.clone()))
     }
 
     /// The value in tables. A time after a fault may be 0, which has no estimate.
@@ -492,35 +479,26 @@ impl SideSample {
 
     /// Whether every trial measured a whole time that is longer than the resolution.
     fn supports_ratio(&self) -> bool {
-        let mut times = self.values.iter().filter_map(|(_, value)| value.known());
-        !self.limits.is_lower_bound && times.all(|time| time > self.resolution)
+        let mut times = self.values().filter_map(|(_, value)| value.known());
+        !self.is_lower_bound && times.all(|time| time > self.resolution)
     }
 
     /// The number of trials that have the operation.
     pub(super) fn count(&self) -> usize {
-        self.values.len()
+        self.readings.len()
     }
 
     /// Whether the estimate is the geometric mean of the trials' percentiles, because histograms
     /// are missing.
     pub(super) fn is_mean_of_percentiles(&self) -> bool {
-        let mut values = self.values.iter();
+        let mut values = self.values();
         values.any(|(_, value)| matches!(value, TrialValue::Known(_)))
     }
 
-    /// Returns a sample with the trials of all these samples.
+    /// Returns a sample with the trials of all these samples, of which there is at least one.
     pub(super) fn pooled(samples: &[&SideSample]) -> SideSample {
-        let values = samples.iter().flat_map(|sample| &sample.values);
-        let resolutions = samples.iter().map(|sample| sample.resolution);
-        let statistic = samples
-            .first()
-            .map_or(Statistic::OkPerS, |sample| sample.statistic);
-        let resolution = resolutions.fold(0.0, f64::max);
-        let limits = samples.iter().map(|sample| sample.limits);
-        SideSample {
-            limits: limits.fold(Limits::default(), Limits::union),
-            ..SideSample::new(values.cloned().collect(), statistic, resolution)
-        }
+        let readings = samples.iter().flat_map(|sample| &sample.readings);
+        SideSample::new(readings.cloned().collect(), samples[0].statistic)
     }
 
     /// Returns the ratio to another sample; `None` if one of them has no estimate.
@@ -534,19 +512,11 @@ mod tests {
     use telegraft_formats::results::latency_histogram;
 
     use super::*;
-    use crate::compare::trial::Reading;
 
     /// Compares five identical trials of `a_us` with five of `b_us`, without a noise threshold.
     fn outcome(a_us: u64, b_us: u64) -> Option<Verdict> {
         let side = |us: u64| {
-            let reading = Reading {
-                op: "send".to_owned(),
-                statistic: Statistic::P99,
-                value: TrialValue::Known(us as f64),
-                resolution: 0.0,
-                limits: Limits::default(),
-                seconds: None,
-            };
+            let reading = Reading::new("send", Statistic::P99, TrialValue::Known(us as f64), None);
             vec![
                 Trial {
                     readings: vec![reading],
@@ -556,7 +526,6 @@ mod tests {
             ]
         };
         let pair = Pair {
-            delay_warning: None,
             doubts: Default::default(),
             facts: Default::default(),
             has_same_faults: true,
@@ -567,7 +536,6 @@ mod tests {
             kind: PairKind::UnderTest,
             sides: [side(a_us), side(b_us)],
             may_be_interleaved: false,
-            directories_differ: true,
         };
         rows(&[pair], Selection::Included, 0.0).remove(0).verdict()
     }

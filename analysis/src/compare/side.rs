@@ -47,6 +47,14 @@ impl Side {
         }
     }
 
+    /// Returns `None` for the output of another tool.
+    pub(super) fn data(&self) -> Option<&Data> {
+        match self {
+            Side::Results(data) => Some(data),
+            Side::OtherTool(_) => None,
+        }
+    }
+
     pub(super) fn is_other_tool(&self) -> bool {
         matches!(self, Side::OtherTool(_))
     }

@@ -12,6 +12,7 @@ use super::pairs::{self, Configuration, Pair, PairKind};
 use super::trial::{Statistic, Trial, TrialValue};
 use super::{Judgement, Setting};
 use crate::input::data::Data;
+use crate::input::run::Round;
 use crate::stats::simulation_tests::Random;
 use crate::stats::{NOISE, Sample};
 
@@ -98,8 +99,10 @@ fn simulate_check(
         let second = (first + 1 + random.below(count - 1)) % count;
         for (side, index) in sides.iter_mut().zip([first, second]) {
             side.push(Trial {
-                directory: 0,
-                number: round,
+                round: Round {
+                    source: 0,
+                    trial: round,
+                },
                 ..configuration.trials[index].clone()
             });
         }

@@ -56,12 +56,12 @@ impl Stalls {
         let stall_us = pair.stall_us();
         let score = |trial: &Trial| {
             let score = f64::from(trial.waits?.has_stall(stall_us));
-            Some((trial.round(), TrialValue::Known(score)))
+            Some((trial.round, TrialValue::Known(score)))
         };
         let sides = pair
             .trials(selection)
             .map(|side| side.iter().filter_map(score).collect::<Vec<_>>());
-        let values = in_ratio_order(sides.each_ref().map(Vec::as_slice), pair.may_be_interleaved);
+        let values = in_ratio_order(sides, pair.may_be_interleaved);
         let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
         let counts = |side: &[&TrialValue]| StallCount {
             stalled: side

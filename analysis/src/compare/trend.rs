@@ -12,11 +12,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::time::SystemTime;
 
 use super::comparison::{Compared, Comparison};
 use super::differs::{self, BothSides};
-use super::distortions::SideDoubt;
 use super::names;
 use super::pairs::{self, Configuration, Pair};
 use super::rows::{self, MetricRow, SideSample};
@@ -26,6 +24,7 @@ use super::trial::{self, Statistic, Trial};
 use crate::AnalysisError;
 use crate::groups::pairing::Difference;
 use crate::input::data::Data;
+use crate::lists::join_non_empty;
 
 /// The most sides of a trend: a year of weekly measurements.
 pub const MOST_SIDES: usize = 52;
@@ -36,15 +35,6 @@ const LETTERS: [&str; MOST_SIDES] = [
     "T", "U", "V", "W", "X", "Y", "Z", "AA", "AB", "AC", "AD", "AE", "AF", "AG", "AH", "AI", "AJ",
     "AK", "AL", "AM", "AN", "AO", "AP", "AQ", "AR", "AS", "AT", "AU", "AV", "AW", "AX", "AY", "AZ",
 ];
-
-/// One side of a trend, with the data that the trend needs.
-struct MeasuredSide {
-    side: Side,
-    name: String,
-    short_name: Option<String>,
-    configurations: Vec<Configuration>,
-    started: Option<SystemTime>,
-}
 
 /// Compares the last side with the first, and finds the steps between them. Each side is a
 /// list of paths as in [`super::sides`].
@@ -61,60 +51,52 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
     );
     let paths: Vec<&[PathBuf]> = sides.iter().map(Vec::as_slice).collect();
     let short_names = names::short_names(&paths);
-    let mut measured = Vec::new();
-    for (index, paths) in paths.into_iter().enumerate() {
-        let short_name = short_names.as_ref().map(|names| names[index].clone());
-        measured.push(MeasuredSide::read(paths, short_name)?);
+    let short_names = short_names.unwrap_or_else(|| LETTERS.map(str::to_owned).into());
+    let mut sides = Vec::new();
+    let mut configurations = Vec::new();
+    let mut described = Vec::new();
+    for ((paths, letter), short_name) in paths.into_iter().zip(LETTERS).zip(short_names) {
+        let mut side = Side::read(paths)?;
+        configurations.push(side.configurations());
+        described.push(TrendSide {
+            letter,
+            name: side.name(),
+            short_name,
+            started: side
+                .data()
+                .and_then(differs::period)
+                .map(|[first, _]| first),
+            revision: side.data().and_then(revision),
+        });
+        if let Side::Results(data) = &mut side {
+            drop_measurements(data);
+        }
+        sides.push(side);
     }
 
-    let last = measured.len() - 1;
-    let ends = [&measured[0], &measured[last]].map(|measured_side| measured_side.name.clone());
-    let mut comparison = Comparison::new(Compared::Trend, ends, noise);
-    comparison.letters = [LETTERS[0], LETTERS[last]];
-    comparison.has_other_tool = measured
-        .iter()
-        .any(|measured_side| measured_side.side.is_other_tool());
-    comparison
-        .warnings
-        .push(differs::NOT_INTERLEAVED.to_owned());
-    fill_rows_and_trend(&mut comparison, &measured);
-    add_warnings(&mut comparison, &measured);
-    let sides = measured.into_iter().map(|measured_side| measured_side.side);
+    let ends = [&described[0], &described[sides.len() - 1]];
+    let names = ends.map(|end| end.name.clone());
+    let mut comparison = Comparison::new(Compared::Trend, names, noise);
+    comparison.letters = ends.map(|end| end.letter);
+    comparison.name_sides(ends.map(|end| end.short_name.clone()));
+    comparison.has_other_tool = sides.iter().any(Side::is_other_tool);
+    comparison.warnings = vec![differs::NOT_INTERLEAVED.to_owned()];
+    comparison.trend = Some(Trend {
+        sides: described,
+        rows: compare_histories(&mut comparison, &configurations),
+    });
+    add_warnings(&mut comparison, &sides);
     comparison.add_notes(LETTERS.into_iter().zip(sides));
     Ok(comparison)
 }
 
-impl MeasuredSide {
-    fn read(paths: &[PathBuf], short_name: Option<String>) -> Result<MeasuredSide, AnalysisError> {
-        let mut side = Side::read(paths)?;
-        let configurations = side.configurations();
-        let mut started = None;
-        if let Side::Results(data) = &mut side {
-            started = differs::period(data).map(|[first, _]| first);
-            drop_measurements(data);
-        }
-        Ok(MeasuredSide {
-            name: side.name(),
-            short_name,
-            configurations,
-            started,
-            side,
-        })
-    }
-
-    fn revision(&self) -> Option<String> {
-        let Side::Results(data) = &self.side else {
-            return None;
-        };
-        let revisions: BTreeSet<&str> = data
-            .environments()
-            .filter_map(|environment| environment.git_revision.as_deref())
-            .collect();
-        if revisions.is_empty() {
-            return None;
-        }
-        Some(revisions.into_iter().collect::<Vec<_>>().join(", "))
-    }
+/// Names the revisions of the builds, if any is known.
+fn revision(data: &Data) -> Option<String> {
+    let revisions = data
+        .environments()
+        .filter_map(|environment| environment.git_revision.clone());
+    let revisions: BTreeSet<String> = revisions.collect();
+    (!revisions.is_empty()).then(|| join_non_empty(revisions, ", "))
 }
 
 /// Frees the memory of everything but the rows of `runs.csv`. The configurations keep the
@@ -129,52 +111,38 @@ fn drop_measurements(data: &mut Data) {
     }
 }
 
-/// Fills in the rows of the comparison and its trend.
-fn fill_rows_and_trend(comparison: &mut Comparison, measured: &[MeasuredSide]) {
-    let last = measured.len() - 1;
-    let (on_several_sides, on_one_side): (Vec<_>, Vec<_>) = configuration_histories(measured)
-        .into_iter()
-        .partition(|history| history.count() > 1);
-    for history in on_one_side {
-        for (side, configuration) in history.members() {
-            comparison.add_unpaired(LETTERS[side], vec![configuration.name()]);
-        }
-    }
-
+/// Fills in the rows of the comparison, and returns those of its trend.
+fn compare_histories(comparison: &mut Comparison, sides: &[Vec<Configuration>]) -> Vec<TrendRow> {
+    let last = sides.len() - 1;
     let mut neighbours = Vec::new();
-    for history in &on_several_sides {
-        let members: Vec<_> = history
-            .members()
-            .map(|(side, member)| (LETTERS[side], member))
-            .collect();
-        neighbours.extend(members.windows(2).map(|two| [two[0], two[1]]));
-    }
-    comparison
-        .warnings
-        .extend(pairs::match_warnings(neighbours.into_iter()));
-
     let mut pairs = Vec::new();
-    let mut pair_indexes = Vec::new();
-    for history in &on_several_sides {
-        if let Some(pair) = history.first_and_last() {
-            pair_indexes.push(Some(pairs.len()));
-            pairs.push(pair);
-        } else {
-            pair_indexes.push(None);
+    let mut histories = Vec::new();
+    for history in configuration_histories(sides) {
+        let members = history
+            .members()
+            .map(|(side, member)| (LETTERS[side], member));
+        let members: Vec<_> = members.collect();
+        if let [(letter, only)] = members[..] {
+            comparison.add_unpaired(letter, vec![only.name()]);
+            continue;
         }
+        neighbours.extend(members.windows(2).map(|two| [two[0], two[1]]));
+        let pair = history.first_and_last();
+        histories.push((history, pair.is_some().then_some(pairs.len())));
+        pairs.extend(pair);
     }
+    let warnings = pairs::match_warnings(neighbours.into_iter());
+    comparison.warnings.extend(warnings);
     comparison.compare_pairs(pairs);
 
     let mut trend_rows = Vec::new();
-    for (history, pair) in on_several_sides.iter().zip(pair_indexes) {
+    for (history, pair) in histories {
         trend_rows.extend(history.rows(comparison, pair));
         let is_in_pair = |side: usize| pair.is_some() && (side == 0 || side == last);
         for (side, member) in history.members().filter(|(side, _)| !is_in_pair(*side)) {
-            let side = LETTERS[side];
-            let doubts = member.doubts().into_iter();
-            comparison
-                .doubts
-                .extend(doubts.map(|doubt| SideDoubt { side, doubt }));
+            for doubt in member.doubts() {
+                comparison.doubts.push((LETTERS[side], doubt));
+            }
         }
     }
     // The times after faults are corrected for multiple tests as their own group.
@@ -184,22 +152,7 @@ fn fill_rows_and_trend(comparison: &mut Comparison, measured: &[MeasuredSide]) {
         .partition(|row| row.statistic.is_fault_time());
     find_steps(comparison, fault_times);
     find_steps(comparison, others);
-    let short_name = |index: usize| {
-        let name = measured[index].short_name.clone();
-        name.unwrap_or_else(|| LETTERS[index].to_owned())
-    };
-    comparison.name_sides([short_name(0), short_name(last)]);
-    let side = |(index, measured_side): (usize, &MeasuredSide)| TrendSide {
-        letter: LETTERS[index],
-        name: measured_side.name.clone(),
-        short_name: short_name(index),
-        started: measured_side.started,
-        revision: measured_side.revision(),
-    };
-    comparison.trend = Some(Trend {
-        sides: measured.iter().enumerate().map(side).collect(),
-        rows: trend_rows,
-    });
+    trend_rows
 }
 
 /// Finds the steps of all rows. If a row changed from the first side to the last, there must be a
@@ -228,11 +181,7 @@ fn find_steps(comparison: &Comparison, trend_rows: Vec<&mut TrendRow>) {
             });
             let difference = rows::unpaired_difference([&before, &after], comparison.noise)?
                 .corrected_for(tests);
-            if difference.is_significant() {
-                Some(difference)
-            } else {
-                None
-            }
+            difference.is_significant().then_some(difference)
         };
         let mut ends = splits(&estimated_sides, &test);
         ends.push(estimated_sides.len());
@@ -274,12 +223,9 @@ fn splits<T>(sides: &[T], test: &impl Fn(&[T], &[T]) -> Option<Difference>) -> V
 
 /// Adds warnings about each side, and about differences between neighbouring sides that may
 /// invalidate a step.
-fn add_warnings(comparison: &mut Comparison, measured: &[MeasuredSide]) {
-    let data = |index: usize| match &measured[index].side {
-        Side::Results(data) => Some(&**data),
-        Side::OtherTool(_) => None,
-    };
-    for index in 0..measured.len() {
+fn add_warnings(comparison: &mut Comparison, sides: &[Side]) {
+    let data = |index: usize| sides[index].data();
+    for index in 0..sides.len() {
         if let Some(data) = data(index) {
             let warnings = differs::side_warnings(data, LETTERS[index]);
             comparison.warnings.extend(warnings);
@@ -293,10 +239,10 @@ fn add_warnings(comparison: &mut Comparison, measured: &[MeasuredSide]) {
             comparison.warnings.extend(both.neighbour_warnings());
         }
     }
-    let ends = [&measured[0].side, &measured[measured.len() - 1].side];
+    let ends = [&sides[0], &sides[sides.len() - 1]];
     let shared_runs = differs::shared_runs(ends, comparison.letters);
     comparison.gaps.extend(shared_runs);
-    if let (Some(first), Some(last)) = (data(0), data(measured.len() - 1)) {
+    if let [Some(first), Some(last)] = ends.map(Side::data) {
         let both = BothSides {
             data: [first, last],
             letters: comparison.letters,
@@ -311,24 +257,20 @@ struct ConfigurationHistory<'a> {
 }
 
 /// Returns all configurations, in order of their first appearance.
-fn configuration_histories(measured: &[MeasuredSide]) -> Vec<ConfigurationHistory<'_>> {
+fn configuration_histories(sides: &[Vec<Configuration>]) -> Vec<ConfigurationHistory<'_>> {
     let mut histories: Vec<ConfigurationHistory<'_>> = Vec::new();
-    for (side, measured_side) in measured.iter().enumerate() {
+    for (side, configurations) in sides.iter().enumerate() {
         let latest = histories
             .iter()
             .filter_map(|history| history.members().last());
         let latest: Vec<&Configuration> = latest.map(|(_, member)| member).collect();
-        for configuration in &measured_side.configurations {
-            let matched = configuration.find_match(&measured_side.configurations, &latest);
-            let index = match matched {
-                Some(index) => index,
-                None => {
-                    histories.push(ConfigurationHistory {
-                        by_side: vec![None; measured.len()],
-                    });
-                    histories.len() - 1
-                }
-            };
+        for configuration in configurations {
+            let matched = configuration.find_match(configurations, &latest);
+            let index = matched.unwrap_or_else(|| {
+                let by_side = vec![None; sides.len()];
+                histories.push(ConfigurationHistory { by_side });
+                histories.len() - 1
+            });
             histories[index].by_side[side] = Some(configuration);
         }
     }
@@ -340,10 +282,6 @@ impl<'a> ConfigurationHistory<'a> {
     fn members(&self) -> impl Iterator<Item = (usize, &'a Configuration)> {
         let members = self.by_side.iter().enumerate();
         members.filter_map(|(side, member)| Some((side, (*member)?)))
-    }
-
-    fn count(&self) -> usize {
-        self.members().count()
     }
 
     /// Pairs the first side with the last, if both have the configuration.

@@ -14,7 +14,7 @@ use crate::input::run::{Round, Run, missed};
 use crate::stats::Better;
 
 /// What a row compares.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, VariantArray)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, VariantArray)]
 pub(super) enum Statistic {
     OkPerS,
     P50,
@@ -34,26 +34,30 @@ pub(super) struct Reading {
     pub(super) value: TrialValue,
     /// The resolution of the value in its unit, if it is coarser than [`Metric::step`].
     pub(super) resolution: f64,
-    pub(super) limits: Limits,
+    /// Whether the run measured only a part of a time after a fault.
+    pub(super) is_lower_bound: bool,
+    /// Whether the faults left no quorum, so that their schedule decides that time.
+    pub(super) lost_quorum: bool,
     /// The length of the trial, if it is known.
     pub(super) seconds: Option<f64>,
 }
 
-/// What restricts the comparison of a time after a fault.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(super) struct Limits {
-    /// Whether the run measured only a part of the time.
-    pub(super) is_lower_bound: bool,
-    /// Whether the faults left no quorum, so that their schedule decides the time.
-    pub(super) lost_quorum: bool,
-}
-
-impl Limits {
-    /// Returns the limits of a value that pools both.
-    pub(super) fn union(self, other: Limits) -> Limits {
-        Limits {
-            is_lower_bound: self.is_lower_bound || other.is_lower_bound,
-            lost_quorum: self.lost_quorum || other.lost_quorum,
+impl Reading {
+    /// Returns an exact and complete reading.
+    pub(super) fn new(
+        op: &str,
+        statistic: Statistic,
+        value: TrialValue,
+        seconds: Option<f64>,
+    ) -> Self {
+        Reading {
+            op: op.to_owned(),
+            statistic,
+            value,
+            resolution: 0.0,
+            is_lower_bound: false,
+            lost_quorum: false,
+            seconds,
         }
     }
 }
@@ -68,10 +72,8 @@ pub(super) fn is_beside_load(op: &str) -> bool {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Trial {
     pub(super) readings: Vec<Reading>,
-    /// The index of the directory that has the trial's run.
-    pub(super) directory: usize,
-    /// The trial's number within its configuration.
-    pub(super) number: u32,
+    /// The trial's directory and number, by which interleaved trials are paired.
+    pub(super) round: Round,
     /// Whether the results leave out the trial's run; see [`Run::is_included`].
     pub(super) is_excluded: bool,
     /// Whether the trial ran on an existing cluster, as with `telegraft load`.
@@ -79,16 +81,6 @@ pub(super) struct Trial {
     /// The trial's longest waits, from which stalls are detected; `None` if they are unknown or
     /// long waits are intended.
     pub(super) waits: Option<Waits>,
-}
-
-impl Trial {
-    /// The key by which interleaved trials are paired.
-    pub(super) fn round(&self) -> Round {
-        Round {
-            source: self.directory,
-            trial: self.number,
-        }
-    }
 }
 
 impl Statistic {
@@ -125,53 +117,39 @@ impl Statistic {
         !matches!(self, Statistic::CatchUp | Statistic::JoinTime)
     }
 
+    /// Returns [`Self::key`], [`Self::label_with_unit`] and [`Self::noun`], in this order.
+    fn names(self) -> [&'static str; 3] {
+        match self {
+            Statistic::OkPerS => ["ok_per_s", "ops/s", "throughput"],
+            Statistic::P50 => ["response_p50_us", "p50 ms", "p50"],
+            Statistic::P99 => ["response_p99_us", "p99 ms", "p99"],
+            Statistic::DeliveryRatio => ["arrived_share", "arrived %", "delivery ratio"],
+            Statistic::Outage => ["failover_ms", "outage ms", "write outage"],
+            Statistic::CatchUp => ["catch_up_ms", "catch-up ms", "catch-up time"],
+            Statistic::JoinTime => ["join_time_s", "join s", "join time"],
+        }
+    }
+
     /// The name in JSON, which includes the unit.
     pub(super) fn key(self) -> &'static str {
-        match self {
-            Statistic::OkPerS => "ok_per_s",
-            Statistic::P50 => "response_p50_us",
-            Statistic::P99 => "response_p99_us",
-            Statistic::DeliveryRatio => "arrived_share",
-            Statistic::Outage => "failover_ms",
-            Statistic::CatchUp => "catch_up_ms",
-            Statistic::JoinTime => "join_time_s",
-        }
+        self.names()[0]
     }
 
     /// The name and unit for readers.
     pub(super) fn label_with_unit(self) -> &'static str {
-        match self {
-            Statistic::OkPerS => "ops/s",
-            Statistic::P50 => "p50 ms",
-            Statistic::P99 => "p99 ms",
-            Statistic::DeliveryRatio => "arrived %",
-            Statistic::Outage => "outage ms",
-            Statistic::CatchUp => "catch-up ms",
-            Statistic::JoinTime => "join s",
-        }
+        self.names()[1]
     }
 
     /// The name in sentences.
     pub(super) fn noun(self) -> &'static str {
-        match self {
-            Statistic::OkPerS => "throughput",
-            Statistic::P50 => "p50",
-            Statistic::P99 => "p99",
-            Statistic::DeliveryRatio => "delivery ratio",
-            Statistic::Outage => "write outage",
-            Statistic::CatchUp => "catch-up time",
-            Statistic::JoinTime => "join time",
-        }
+        self.names()[2]
     }
 
     /// Converts `value` to the unit that readers see.
     pub(super) fn in_shown_unit(self, value: f64) -> f64 {
         match self {
-            Statistic::OkPerS | Statistic::Outage | Statistic::CatchUp | Statistic::JoinTime => {
-                value
-            }
-            Statistic::P50 | Statistic::P99 => value / 1000.0,
             Statistic::DeliveryRatio => value * 100.0,
+            _ => self.metric().in_unit(value),
         }
     }
 
@@ -181,11 +159,7 @@ impl Statistic {
             (Statistic::DeliveryRatio, true) => {
                 let row = run.row(op)?;
                 let expected = row.ok as f64 + missed(row) as f64;
-                if expected > 0.0 {
-                    Some(TrialValue::Rate(row.ok as f64 / expected, expected))
-                } else {
-                    None
-                }
+                (expected > 0.0).then(|| TrialValue::Rate(row.ok as f64 / expected, expected))
             }
             (Statistic::DeliveryRatio, false) => None,
             _ if self.is_fault_time() => None,
@@ -215,25 +189,16 @@ pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
     let mut readings = Vec::new();
     for op in operations {
         for &statistic in Statistic::VARIANTS {
-            let Some(value) = statistic.value_in(run, op) else {
-                continue;
-            };
-            readings.push(Reading {
-                op: op.to_string(),
-                statistic,
-                value,
-                resolution: 0.0,
-                limits: Limits::default(),
-                seconds: Some(run.config().duration_s),
-            });
+            if let Some(value) = statistic.value_in(run, op) {
+                let seconds = Some(run.config().duration_s);
+                readings.push(Reading::new(op.as_str(), statistic, value, seconds));
+            }
         }
     }
     readings.extend(fault_times::readings(run));
-    let round = run.round();
     Trial {
         readings,
-        directory: round.source,
-        number: round.trial,
+        round: run.round(),
         is_excluded: !run.is_included(),
         is_external: run.is_external(),
         waits: Waits::from_run(run, data),

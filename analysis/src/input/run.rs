@@ -115,7 +115,7 @@ pub(crate) struct ConfigurationKey<'a> {
 
 /// A run's directory and trial number. Runs that agree in both belong to the same round of
 /// interleaved trials.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Round {
     pub(crate) source: usize,
     pub(crate) trial: u32,
@@ -263,7 +263,6 @@ impl Run {
     /// Deliveries and elections are not operations of the clients.
     pub(crate) fn operations(&self) -> impl Iterator<Item = &RunRow> {
         let has_one_row = self.rows.len() == 1;
-
         let rows = self.rows.iter().map(|row| &**row);
         rows.filter(move |row| has_one_row || is_client_operation(&row.op))
     }

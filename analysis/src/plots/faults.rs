@@ -116,7 +116,6 @@ pub(crate) fn draw(input: &Faults) -> Plot {
         let names = input.series.iter().map(|series| &*series.label);
         entries.extend(series_entries(names, &styles));
     }
-
     if lanes.iter().any(|lane| !lane.bands_s.is_empty())
         || replicas.iter().any(|replica| !replica.faults.is_empty())
     {

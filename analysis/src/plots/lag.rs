@@ -138,7 +138,6 @@ fn alt(shown: &[Replica], total: usize, marks: &Marks) -> String {
         described.push(format!("{}: {lag}, {staleness}", replica.label));
     }
     let marks = marks.alt();
-
     if described.is_empty() {
         return format!("Replication lag and staleness over time: no data.{marks}");
     }

@@ -183,7 +183,6 @@ fn draw_faults(panel: &Panel<'_>, top: f64, replica: &Replica) {
     for (from, to, letter) in &replica.faults {
         let left = time_to_x(panel, *from);
         let right = time_to_x(panel, *to).max(left + 2.0);
-
         let top_left = (left, top + STRIP_HEIGHT + 1.5);
         let bottom_right = (right, top + 2.0 * STRIP_HEIGHT + 1.5);
         canvas.area(top_left, bottom_right, fault_area(), 1.0);

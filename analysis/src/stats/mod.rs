@@ -24,7 +24,6 @@ mod log_mean;
 mod mean;
 mod responses;
 mod sample;
-
 mod verdict;
 
 pub mod student;

@@ -141,7 +141,6 @@ mod tests {
     #[test]
     fn a_rate_without_operations_is_zero_and_has_no_ratio() {
         let nothing = [(0.0, 1.0); 3];
-
         let found = rate(&nothing).unwrap();
         assert_eq!((found.value, found.interval), (0.0, None));
         assert_eq!(Sample::rate(&nothing), None);

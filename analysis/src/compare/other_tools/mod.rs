@@ -194,7 +194,7 @@ impl Output {
                 .collect(),
             ..Trial::default()
         };
-        Configuration::from_other_tool(&name, &name, self.trials.iter().map(trial).collect())
+        Configuration::from_other_tool(&name, self.trials.iter().map(trial).collect())
     }
 }
 

@@ -1,9 +1,9 @@
 //! The results of one kind of operation, in the form that all tools share.
 
-use crate::compare::trial::{Limits, Reading, Statistic, TrialValue};
+use crate::compare::trial::{Reading, Statistic, TrialValue};
 
 /// The results of one kind of operation.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Operation {
     pub(super) name: String,
     /// Whether these are the results of all operations of a run or phase together.
@@ -36,12 +36,8 @@ impl Operation {
     /// operations, as in Telegraft's own runs.
     pub(super) fn readings(&self, rate_weight: RateWeight) -> Vec<Reading> {
         let reading = |statistic, value, resolution| Reading {
-            op: self.name.clone(),
-            statistic,
-            value,
             resolution,
-            limits: Limits::default(),
-            seconds: self.seconds,
+            ..Reading::new(&self.name, statistic, value, self.seconds)
         };
         let mut readings = Vec::new();
         if let Some(ok_per_s) = self.ok_per_s {
@@ -49,11 +45,8 @@ impl Operation {
                 Some(seconds) if rate_weight == RateWeight::RunLength => seconds,
                 _ => 1.0,
             };
-            readings.push(reading(
-                Statistic::OkPerS,
-                TrialValue::Rate(ok_per_s, weight),
-                0.0,
-            ));
+            let rate = TrialValue::Rate(ok_per_s, weight);
+            readings.push(reading(Statistic::OkPerS, rate, 0.0));
         }
         // If the printed median includes the times of failures, fast failures would lower it.
         let max_failed_for_p50 = if self.has_timed_failures { 0.01 } else { 0.5 };

@@ -1,10 +1,10 @@
 //! Puts the change of a row into words.
 
 use crate::compare::absolute_change::AbsoluteChange;
-use crate::compare::rows::{MetricRow, Untestable};
+use crate::compare::rows::{MetricRow, Untestable, letters_where};
 use crate::compare::trial::Statistic;
 use crate::groups::pairing::Change;
-use crate::lists::text_if;
+use crate::lists::{grouped_by, text_if};
 use crate::number::{MIN_RATIO_AS_FACTOR, all_digits, change_in_words, percent_off, sig3, times};
 use crate::stats::{Interval, Verdict};
 
@@ -15,10 +15,11 @@ pub(super) const INCONCLUSIVE: &str = "inconclusive";
 /// sides.
 pub(super) fn result_text(row: &MetricRow, letters: [&str; 2]) -> String {
     if row.untestable == Some(Untestable::BeyondTimeout) {
-        let sides = row.sides.iter().zip(letters);
-        let failing = sides.filter(|(sample, _)| sample.trials_beyond_timeout > 0);
-        let failing: Vec<&str> = failing.map(|(_, letter)| letter).collect();
-        return format!("too many failures in {}", failing.join(" and "));
+        let fails = row
+            .sides
+            .each_ref()
+            .map(|side| side.trials_beyond_timeout > 0);
+        return format!("too many failures in {}", letters_where(letters, fails));
     }
     if let Some(change) = row.absolute_change
         && row.is_tested()
@@ -105,32 +106,19 @@ fn change_text(row: &MetricRow) -> String {
 /// Names a row that differs, and its change:
 /// `chat: telegraft ×3, send p99 ms: 12 % higher (6 to 18 %)`.
 pub(crate) fn describe_row(row: &MetricRow) -> String {
-    format!(
-        "{}, {} {}: {}",
-        row.configuration(),
-        row.op,
-        row.statistic.label_with_unit(),
-        change_text(row)
-    )
+    format!("{}: {}", row.name(), change_text(row))
 }
 
 /// Returns for each statistic the range that covers the intervals of all these rows.
 pub(super) fn ranges<'a>(rows: impl Iterator<Item = &'a MetricRow>) -> Vec<(Statistic, Interval)> {
-    let mut ranges: Vec<(Statistic, Interval)> = Vec::new();
-    for row in rows {
-        let Some(interval) = row.ratio().and_then(|ratio| ratio.interval) else {
-            continue;
-        };
-        match ranges
-            .iter_mut()
-            .find(|(statistic, _)| *statistic == row.statistic)
-        {
-            Some((_, range)) => {
-                range.low = range.low.min(interval.low);
-                range.high = range.high.max(interval.high);
-            }
-            None => ranges.push((row.statistic, interval)),
-        }
-    }
-    ranges
+    let intervals = rows.filter_map(|row| Some((row.statistic, row.ratio()?.interval?)));
+    let cover = |(statistic, one): (Statistic, Interval), (_, other): (Statistic, Interval)| {
+        let low = one.low.min(other.low);
+        let high = one.high.max(other.high);
+        (statistic, Interval { low, high })
+    };
+    let statistics = grouped_by(intervals, |(statistic, _)| *statistic).into_iter();
+    statistics
+        .filter_map(|same| same.into_iter().reduce(cover))
+        .collect()
 }

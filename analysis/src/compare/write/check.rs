@@ -7,11 +7,12 @@ use crate::compare::control::MachineDrift;
 use crate::compare::judgement::{Judgement, Regressions};
 use crate::compare::pairs::PairKind;
 use crate::compare::rows::MetricRow;
+use crate::compare::stalls::Stalls;
 use crate::compare::trial::Statistic;
 use crate::lists::listed;
 use crate::number::{all_digits, percent_off, sig3};
 use crate::report::wording::phrases::pluralize;
-use crate::stats::{Better, Verdict};
+use crate::stats::{Better, Estimate, Verdict};
 
 impl Comparison {
     /// Returns the sentence that matches the judgement.
@@ -25,9 +26,7 @@ impl Comparison {
                 let worst_row =
                     rows.reduce(|one, other| if rank(other) > rank(one) { other } else { one });
                 let finding = match worst_row {
-                    Some(row) => {
-                        self.finding(row) + &self.location_clause(row) + &self.since_clause(row)
-                    }
+                    Some(row) => self.full_finding(row),
                     None => self.stalls_finding(&self.stalls[regressions.stalls[0]]),
                 };
                 let others = match regressions.found.len() - 1 {
@@ -57,14 +56,15 @@ impl Comparison {
         }
     }
 
+    fn outages(&self) -> impl Iterator<Item = &MetricRow> {
+        let rows = self.rows.iter();
+        rows.filter(|row| row.statistic == Statistic::Outage)
+    }
+
     /// Says which times after faults a passed check does not vouch for. It may be empty.
     fn unchecked_times_text(&self) -> String {
         let mut text = String::new();
-        let outages = self
-            .rows
-            .iter()
-            .filter(|row| row.statistic == Statistic::Outage);
-        let untested = outages.filter(|row| !row.is_tested()).count();
+        let untested = self.outages().filter(|row| !row.is_tested()).count();
         if untested > 0 {
             let configurations = pluralize(untested, "configuration");
             text += &format!(" The write outage could not be tested in {configurations}.");
@@ -124,34 +124,18 @@ impl Comparison {
             };
             format!("{} % {direction} {}", percent_off(worst), statistic.noun())
         });
-        let largest_rise = self
-            .stalls
-            .iter()
-            .filter_map(|stalls| stalls.stall_rate_increase().interval)
-            .map(|interval| interval.high)
-            .filter(|high| *high > 0.0)
-            .reduce(f64::max);
-        let stalls = largest_rise.map(|rise| {
-            format!(
-                "stalls in another {} % of the trials",
-                percent_off(1.0 + rise)
-            )
-        });
-        let outage = self
-            .rows
-            .iter()
-            .filter(|row| row.statistic == Statistic::Outage && row.is_tested())
-            .filter_map(|row| row.absolute_change?.rise().interval)
-            .map(|interval| interval.high)
-            .filter(|high| *high > 0.0)
-            .reduce(f64::max)
+        let stalls =
+            largest_rise(self.stalls.iter().map(Stalls::stall_rate_increase)).map(|rise| {
+                format!(
+                    "stalls in another {} % of the trials",
+                    percent_off(1.0 + rise)
+                )
+            });
+        let outages = self.outages().filter(|row| row.is_tested());
+        let outage = largest_rise(outages.filter_map(|row| Some(row.absolute_change?.rise())))
             .map(|rise_ms| format!("{} ms longer write outage", sig3(rise_ms)));
-        match losses
-            .chain(outage)
-            .chain(stalls)
-            .collect::<Vec<_>>()
-            .as_slice()
-        {
+        let losses: Vec<String> = losses.chain(outage).chain(stalls).collect();
+        match losses.as_slice() {
             [] => "The CIs rule out any slowdown".to_owned(),
             losses => format!("The CIs do not rule out {}", listed(losses, "or")),
         }
@@ -169,4 +153,10 @@ impl Comparison {
             row.workload
         )
     }
+}
+
+/// Returns the largest rise that the intervals allow, if they allow any.
+fn largest_rise(rises: impl Iterator<Item = Estimate>) -> Option<f64> {
+    let highs = rises.filter_map(|rise| Some(rise.interval?.high));
+    highs.filter(|high| *high > 0.0).reduce(f64::max)
 }

@@ -169,7 +169,7 @@ fn side(sample: &SideSample) -> Value {
         Some(pooled) => estimate(pooled),
         None => json!({"value": sample.value()}),
     };
-    if sample.limits.is_lower_bound {
+    if sample.is_lower_bound {
         value["lower_bound"] = json!(true);
     }
     value["trials"] = json!(sample.count());

@@ -9,7 +9,7 @@ use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{Step, TrendRow};
 use crate::compare::trial::{Statistic, is_beside_load};
 use crate::groups::metric::Metric;
-use crate::lists::text_if;
+use crate::lists::{distinct, text_if};
 use crate::number::{Number, all_digits, sig3, signed_percent};
 use crate::report::document::{Cell, Note, OutputKind, Shown};
 use crate::report::wording::phrases::pluralize;
@@ -52,7 +52,7 @@ impl TableLine<'_> {
             .value()
             .map(|value| self.statistic.in_shown_unit(value))
         {
-            Some(bound) if sample.limits.is_lower_bound => Cell::Text(format!(">{}", sig3(bound))),
+            Some(bound) if sample.is_lower_bound => Cell::Text(format!(">{}", sig3(bound))),
             value => Cell::number(value),
         }
     }
@@ -172,7 +172,7 @@ impl Comparison {
             lines.push(DELIVERY_NOTE.to_owned());
         }
         lines.extend(self.fault_notes());
-        lines.extend_from_slice(&self.poll_notes);
+        lines.extend(distinct(self.poll_notes.clone()));
         lines.extend(self.value_notes().iter().map(Note::sentence));
         for stalls in &self.stalls {
             lines.push(self.describe_stalls(stalls) + ".");
@@ -192,7 +192,7 @@ impl Comparison {
             notes.push(FAULT_NOTE.to_owned());
         }
         let mut samples = lines.iter().flat_map(|line| line.values);
-        if samples.any(|sample| sample.limits.is_lower_bound) {
+        if samples.any(|sample| sample.is_lower_bound) {
             notes.push(LOWER_BOUND_NOTE.to_owned());
         }
         let unequal = self.pairs.iter().filter(|pair| !pair.has_same_faults);

@@ -25,7 +25,7 @@ use super::comparison::{Compared, Comparison, InvalidRun};
 use super::rows::MetricRow;
 use super::trial::is_beside_load;
 use crate::input::data::file_kind;
-use crate::lists::{grouped_by, text_if};
+use crate::lists::{grouped_by, up_to};
 
 impl Comparison {
     /// Whether the terminal lists a row. It leaves out single operations that only repeat their
@@ -68,33 +68,20 @@ impl Comparison {
                 Compared::Halves => "no valid odd and even trials".to_owned(),
             };
             let names = unpaired.iter().map(|entry| entry.configuration.clone());
-            let mut names: Vec<String> = names.take(max_names).collect();
-            if unpaired.len() > max_names {
-                names.push(format!("and {} more", unpaired.len() - max_names));
-            }
-            lines.push(format!("{reason}: {}", names.join("; ")));
+            lines.push(format!("{reason}: {}", up_to(max_names, names.collect())));
         }
-        let has_one_source = self.compared.has_one_source();
-        let side_suffix = |side: &str| text_if(!has_one_source, format!(" ({side})"));
-        for group in grouped_by(&self.invalid, |&invalid| {
-            (invalid.side, invalid.verdict.as_str())
-        }) {
-            let line = |invalid: &InvalidRun| {
-                format!(
-                    "{}{} is excluded: {}",
-                    invalid.run,
-                    side_suffix(invalid.side),
-                    invalid.why
-                )
-            };
-            lines.extend(truncated(group.into_iter().map(line).collect(), max_names));
+        for runs in grouped_by(&self.invalid, |run| (run.side, run.verdict.as_str())) {
+            let side = self.side_suffix(runs[0].side);
+            let line = |run: &InvalidRun| format!("{}{side} is excluded: {}", run.run, run.why);
+            lines.extend(truncated(runs.into_iter().map(line).collect(), max_names));
         }
-        for group in grouped_by(&self.problems, |&(side, problem)| {
-            (side, file_kind(problem))
-        }) {
+        for problems in grouped_by(&self.problems, |(side, problem)| (side, file_kind(problem))) {
             let line =
-                |(side, problem): &(&str, Problem)| format!("{problem}{}", side_suffix(side));
-            lines.extend(truncated(group.into_iter().map(line).collect(), max_names));
+                |(side, problem): &(&str, Problem)| format!("{problem}{}", self.side_suffix(side));
+            lines.extend(truncated(
+                problems.into_iter().map(line).collect(),
+                max_names,
+            ));
         }
         lines
     }

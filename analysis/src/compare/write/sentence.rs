@@ -12,9 +12,9 @@ use crate::compare::rows::MetricRow;
 use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{Trend, TrendRow, step_towards};
 use crate::compare::trial::{Statistic, is_beside_load};
-use crate::lists::{listed, text_if};
+use crate::lists::{listed, present, text_if};
 use crate::number::{change_in_words, percent_off, than_or_as};
-use crate::stats::{Estimate, MIN_TRIALS, Verdict};
+use crate::stats::{MIN_TRIALS, Verdict};
 
 /// Most readers ask for throughput and the write outage first. So a latency is named instead only
 /// if it changed more than this many times as much.
@@ -92,34 +92,24 @@ impl Comparison {
             let rows = groups.iter().filter_map(|group| group.largest_row(verdict));
             rows.max_by(|one, other| row_weight(one).total_cmp(&row_weight(other)))
         };
-        let faster = largest(Verdict::Faster);
-        let slower = largest(Verdict::Slower);
-        let (first, second) = match (faster, slower) {
-            (Some(faster), Some(slower)) if row_weight(slower) > row_weight(faster) => {
-                (Some(slower), Some(faster))
-            }
-            (Some(faster), slower) => (Some(faster), slower),
-            (None, slower) => (slower, None),
-        };
+        let mut named = present([largest(Verdict::Faster), largest(Verdict::Slower)]);
+        named.sort_by(|one, other| row_weight(other).total_cmp(&row_weight(one)));
+        let [first, second] = [0, 1].map(|nth| named.get(nth).copied());
         let one_sided_failure = groups.iter().find_map(ConfigurationRows::one_sided_failure);
         let changed_stalls = self
             .stalls
             .iter()
             .find(|stalls| stalls.change.is_significant());
         let mut text = match (first, one_sided_failure) {
-            (Some(row), _) => {
-                self.finding(row) + &self.location_clause(row) + &self.since_clause(row)
-            }
-            (None, Some(one_sided_failure)) => {
-                format!(
-                    "Only {}{}",
-                    self.one_sided_failure_text(one_sided_failure),
-                    self.step_text()
-                )
-            }
+            (Some(row), _) => self.full_finding(row),
+            (None, Some(failure)) => format!(
+                "Only {}{}",
+                self.one_sided_failure_text(failure),
+                self.step_text()
+            ),
             (None, None) if changed_stalls.is_some() => {
-                let range = main_intervals_text(groups.iter());
-                let start = if is_inconclusive(groups.iter()) {
+                let range = main_intervals_text(&groups);
+                let start = if is_inconclusive(&groups) {
                     "The stall frequency differs, and the rest is inconclusive"
                 } else {
                     "Only the stall frequency differs significantly"
@@ -127,14 +117,12 @@ impl Comparison {
                 format!("{start}{range}{}", self.step_text())
             }
             (None, None) => {
-                self.no_difference_text(&groups)
-                    + &main_intervals_text(groups.iter())
-                    + &self.step_text()
+                self.no_difference_text(&groups) + &main_intervals_text(&groups) + &self.step_text()
             }
         };
         if let (Some(first), Some(second)) = (first, second) {
             text += ", but ";
-            text += &if first.names == second.names {
+            text += &if self.pairs[first.pair].names == self.pairs[second.pair].names {
                 predicate(second.into(), None)
             } else {
                 self.finding(second)
@@ -277,10 +265,11 @@ impl Comparison {
             .reduce(f64::max);
         let rows = counted(tested, "row");
         if alarms.is_empty() {
+            let groups = self.rows_by_configuration();
             format!(
                 "A/A test: as expected, odd and even trials show no significant difference in {rows}{}.{}",
-                main_intervals_text(self.rows_by_configuration().iter()),
-                uncertain_text(&self.rows_by_configuration())
+                main_intervals_text(&groups),
+                uncertain_text(&groups)
             )
         } else {
             // A time after a fault may have no ratio.
@@ -315,7 +304,7 @@ impl Comparison {
             (Compared::Setting(_), _) => format!("{} and the other values", self.baseline),
             (_, [a, b]) => format!("{a} and {b}"),
         };
-        if is_inconclusive(groups.iter()) {
+        if is_inconclusive(groups) {
             format!("The comparison of {sides} is inconclusive")
         } else {
             format!("No significant difference between {sides}")
@@ -328,30 +317,24 @@ impl Comparison {
         let Some(trend) = &self.trend else {
             return String::new();
         };
+        let step_weight = |step: &NeighbourStep<'_>| weight(step.row.statistic, step.ratio);
         let largest = trend
             .rows
             .iter()
             .filter(|row| row.is_total || is_beside_load(&row.op))
             .filter_map(first_step)
-            .max_by(|one, other| one.weight().total_cmp(&other.weight()));
-        let Some(NeighbourStep {
-            row,
-            before,
-            after,
-            ratio,
-        }) = largest
-        else {
+            .max_by(|one, other| step_weight(one).total_cmp(&step_weight(other)));
+        let Some(step) = largest else {
             return String::new();
         };
-        let names = SideWording::for_sides(
-            &trend.sides[before].short_name,
-            &trend.sides[after].short_name,
-        );
+        let row = step.row;
+        let [before, after] = [step.before, step.after].map(|side| &trend.sides[side].short_name);
+        let names = SideWording::for_sides(before, after);
         let change = StatisticChange {
             op: &row.op,
             is_total: row.is_total,
             statistic: row.statistic,
-            ratio: ratio.value,
+            ratio: step.ratio,
             absolute: None,
         };
         format!(
@@ -365,35 +348,22 @@ impl Comparison {
     /// Describes a row's change: `after has 5 % higher throughput than before`, with the names of
     /// the sides.
     pub(super) fn finding(&self, row: &MetricRow) -> String {
-        let [a, b] = &self.short_names;
-        let names = row
-            .names
-            .clone()
-            .unwrap_or_else(|| SideWording::for_sides(a, b));
+        let names = self.side_wording(row.pair);
         format!("{} {}", names.subject, predicate(row.into(), Some(&names)))
     }
 
     /// Describes a change in stalls: `after stalls in 6 of 30 trials in chat (before: 0 of 30)`,
     /// with the names of the sides.
     pub(super) fn stalls_finding(&self, stalls: &Stalls) -> String {
-        let pair = &self.pairs[stalls.pair];
         let [stalled_a, stalled_b] = stalls.sides.map(|side| side.stalled);
         let [trials_a, trials_b] = stalls.sides.map(|side| side.trials);
-        let [a, b] = &self.short_names;
-        let names = pair
-            .names
-            .clone()
-            .unwrap_or_else(|| SideWording::for_sides(a, b));
         let SideWording {
             subject,
             condition,
             other,
-        } = names;
+        } = self.side_wording(stalls.pair);
         let condition = format!(" {condition}");
-        let location = match pair.names {
-            Some(_) => format!(" in {}", pair.workload),
-            None => in_clause(self.configuration_name(&pair.workload, &pair.system)),
-        };
+        let location = in_clause(self.pair_name(stalls.pair));
         let condition = condition.trim_end();
         format!(
             "{subject} stalls in {stalled_b} of {trials_b} trials{condition}{location} ({other}: {stalled_a} of {trials_a})"
@@ -402,16 +372,23 @@ impl Comparison {
 
     /// Returns where a row was measured, for the end of a clause: ` in chat (telegraft ×3)`.
     pub(super) fn location_clause(&self, row: &MetricRow) -> String {
-        in_clause(self.row_configuration_name(row))
+        in_clause(self.pair_name(row.pair))
     }
 
-    /// Returns the name of a row's configuration. Sentences that name the sides by their settings
+    /// Returns the name of a pair's configuration. Sentences that name the sides by their settings
     /// have the system already.
-    fn row_configuration_name(&self, row: &MetricRow) -> Option<String> {
-        match &row.names {
-            Some(_) => Some(row.workload.clone()),
-            None => self.configuration_name(&row.workload, &row.system),
+    fn pair_name(&self, pair: usize) -> Option<String> {
+        let pair = &self.pairs[pair];
+        match pair.names {
+            Some(_) => Some(pair.workload.clone()),
+            None => self.configuration_name(&pair.workload, &pair.system),
         }
+    }
+
+    fn side_wording(&self, pair: usize) -> SideWording {
+        let [a, b] = &self.short_names;
+        let names = self.pairs[pair].names.clone();
+        names.unwrap_or_else(|| SideWording::for_sides(a, b))
     }
 
     /// Returns the workload, and the system if there are several: `chat (telegraft ×3)`. Other
@@ -424,12 +401,12 @@ impl Comparison {
         }
     }
 
-    /// Names the first side of a trend at which the row's change is seen.
-    pub(super) fn since_clause(&self, row: &MetricRow) -> String {
-        match self.first_changed_side(row) {
-            Some(side) => format!(", since {side}"),
-            None => String::new(),
-        }
+    /// Like [`Self::finding`], with its configuration, and the first side of a trend that shows it.
+    pub(super) fn full_finding(&self, row: &MetricRow) -> String {
+        let since = self
+            .first_changed_side(row)
+            .map(|side| format!(", since {side}"));
+        self.finding(row) + &self.location_clause(row) + &since.unwrap_or_default()
     }
 
     fn first_changed_side(&self, row: &MetricRow) -> Option<&str> {
@@ -498,20 +475,15 @@ impl Comparison {
         let row = group.rows[0];
         let location = self.location_clause(row);
         let name = self
-            .row_configuration_name(row)
+            .pair_name(row.pair)
             .unwrap_or_else(|| row.workload.clone());
+        let intervals = main_intervals_text([group]);
         match group.combined_verdict() {
-            CombinedVerdict::NoDifferenceSeen if is_inconclusive([group].into_iter()) => {
-                format!(
-                    "{name} is {INCONCLUSIVE}{}",
-                    main_intervals_text([group].into_iter())
-                )
+            CombinedVerdict::NoDifferenceSeen if is_inconclusive([group]) => {
+                format!("{name} is {INCONCLUSIVE}{intervals}")
             }
             CombinedVerdict::NoDifferenceSeen => {
-                format!(
-                    "no significant difference{location}{}",
-                    main_intervals_text([group].into_iter())
-                )
+                format!("no significant difference{location}{intervals}")
             }
             CombinedVerdict::Failures => format!("{name} has too many failures on one side"),
             CombinedVerdict::Unknown => {
@@ -581,13 +553,7 @@ struct NeighbourStep<'a> {
     row: &'a TrendRow,
     before: usize,
     after: usize,
-    ratio: Estimate,
-}
-
-impl NeighbourStep<'_> {
-    fn weight(&self) -> f64 {
-        weight(self.row.statistic, self.ratio.value)
-    }
+    ratio: f64,
 }
 
 /// Returns a row's first step. The sentence names only the two sides next to the step, so the ratio
@@ -597,7 +563,7 @@ fn first_step(row: &TrendRow) -> Option<NeighbourStep<'_>> {
     let before = row.values[..after]
         .iter()
         .rposition(|side| side.estimate.is_some())?;
-    let ratio = row.values[after].divided_by(&row.values[before])?;
+    let ratio = row.values[after].divided_by(&row.values[before])?.value;
     Some(NeighbourStep {
         row,
         before,
@@ -611,8 +577,10 @@ fn in_clause(name: Option<String>) -> String {
 }
 
 /// Returns the rows that sum up these configurations.
-fn main_rows<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> Vec<&'a MetricRow> {
-    let rows = groups.flat_map(|group| {
+fn main_rows<'a>(
+    groups: impl IntoIterator<Item = &'a ConfigurationRows<'a>>,
+) -> Vec<&'a MetricRow> {
+    let rows = groups.into_iter().flat_map(|group| {
         let has_main = group.rows.iter().any(|row| row.is_main && row.is_tested());
         let rows = group.rows.iter().copied();
         rows.filter(move |row| row.is_main || !has_main)
@@ -622,7 +590,7 @@ fn main_rows<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> Vec
 
 /// Whether a row that sums up these configurations has too wide an interval to say that they do not
 /// differ.
-fn is_inconclusive<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> bool {
+fn is_inconclusive<'a>(groups: impl IntoIterator<Item = &'a ConfigurationRows<'a>>) -> bool {
     main_rows(groups)
         .into_iter()
         .any(MetricRow::is_inconclusive)
@@ -648,7 +616,7 @@ fn intervals_text(rows: &[&MetricRow]) -> String {
 }
 
 /// Gives the intervals of configurations without a difference, unless [`uncertain_text`] does.
-fn main_intervals_text<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> String {
+fn main_intervals_text<'a>(groups: impl IntoIterator<Item = &'a ConfigurationRows<'a>>) -> String {
     let rows = main_rows(groups);
     if rows.iter().any(is_uncertain) {
         return String::new();

@@ -4,7 +4,7 @@ use super::change::result_text;
 use super::lines::{TableLine, trials_text};
 use crate::compare::comparison::Comparison;
 use crate::compare::pairs::name;
-use crate::compare::rows::{MetricRow, SideSample};
+use crate::compare::rows::{MetricRow, SideSample, letters_where};
 use crate::compare::trend_rows::step_towards;
 use crate::lists::text_if;
 use crate::report::document::text::{WIDTH, shortened, wrap};
@@ -144,14 +144,8 @@ impl Comparison {
     /// `same within 2 %, step at B`.
     fn outcome(&self, line: &TableLine<'_>) -> String {
         let Some(change) = line.change else {
-            let ends = [line.values.first(), line.values.last()];
-            let mut missing = Vec::new();
-            for (sample, letter) in ends.into_iter().zip(self.letters) {
-                if sample.is_some_and(|sample| sample.count() == 0) {
-                    missing.push(letter);
-                }
-            }
-            return format!("not in {}", missing.join(" and "));
+            let is_missing = [0, line.values.len() - 1].map(|end| line.values[end].count() == 0);
+            return format!("not in {}", letters_where(self.letters, is_missing));
         };
         let text = result_text(change, self.letters);
         let letters = self.all_letters();

@@ -252,14 +252,12 @@ impl<'a> YcsbPhase<'a> {
             };
             operations.push(Operation {
                 name,
-                is_total: false,
-                ok_per_s: None,
                 seconds,
                 failure_ratio: failed_fraction,
-                has_timed_failures: false,
                 mix_count,
                 p50,
                 p99,
+                ..Operation::default()
             });
         }
         let name = format!("{prefix}{ALL}");
@@ -277,10 +275,7 @@ impl<'a> YcsbPhase<'a> {
             ok_per_s,
             seconds,
             failure_ratio: total.failed_fraction(),
-            has_timed_failures: false,
-            mix_count: 0.0,
-            p50: None,
-            p99: None,
+            ..Operation::default()
         });
         ToolRun {
             tool: Tool::Ycsb,
