@@ -384,6 +384,22 @@ fn steal() {
 }
 
 #[test]
+fn a_plot_gets_the_note_on_steal_if_it_shows_the_p99() {
+    let dir = tempfile::tempdir().unwrap();
+    let stolen = results(dir.path().join("stolen"), 3, Scenario::Steady);
+    (STEAL.edit)(&stolen);
+    for (metric, has_note) in [("p99", true), ("p50", false)] {
+        let layout = PlotLayout {
+            x: "replicas".to_owned(),
+            y: vec![metric.to_owned()],
+            ..PlotLayout::default()
+        };
+        let messages = query(&stolen).plot(&layout).unwrap().messages.join(" ");
+        assert_eq!(STEAL.is_in(&messages), has_note, "{messages}");
+    }
+}
+
+#[test]
 fn cpu_limit() {
     CPU_LIMIT.check();
 }

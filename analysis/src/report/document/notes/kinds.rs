@@ -1,4 +1,4 @@
-//! The kinds of notes: which outputs and metrics get each, and its words.
+//! The kinds of notes: which metrics each is about, and its words.
 
 use telegraft_formats::results::{Percentile, PositionRow};
 use telegraft_formats::workload::Listening;
@@ -71,53 +71,43 @@ pub(crate) struct RowFacts {
 }
 
 impl NoteKind {
-    /// The one table of which outputs get which kinds.
-    pub(super) fn is_for(self, output: OutputKind) -> bool {
+    /// Whether an output with these metrics gets the note. A note goes to every output that shows
+    /// its metric, unless it would be false there or repeat the output.
+    pub(super) fn concerns(self, metrics: &[Metric], output: OutputKind) -> bool {
         use OutputKind::{
             Answer, Caveats, Comparison, Finding, Plot, SectionPlot, SectionTable, Table, Timeline,
         };
-        let outputs: &[OutputKind] = match self {
-            Self::OtherMachine => &[Table, Plot, Timeline, SectionPlot],
-            Self::OtherDirectory => &[Table, Plot, Timeline],
-            Self::RareWrites | Self::OldJoinTimes => {
-                &[Table, Plot, SectionTable, Comparison, Finding, Answer]
-            }
-            Self::ClientTimeout => &[Table, Plot, Comparison, Finding, Answer],
-            Self::CatchUpResolution => &[Table, Plot, Comparison],
-            Self::ListenerTimeout => &[Table, Plot, Timeline, SectionTable, Comparison, Finding],
-            Self::DifferentElectionTimeouts => {
-                &[Table, Plot, Timeline, Comparison, Finding, Answer]
-            }
-            Self::DefaultElectionTimeout => &[Table, Plot, Timeline, Finding],
-            Self::MixedProbes => &[Table, Plot, SectionTable],
-            Self::Steal => &[Table, SectionTable, Comparison, Finding],
-            Self::CpuLimit => return output != Caveats,
-            Self::DelayedAcks => &[Caveats],
-        };
-        outputs.contains(&output)
-    }
-
-    /// Whether the note is about any of the metrics.
-    pub(super) fn concerns(self, metrics: &[Metric], output: OutputKind) -> bool {
         let has = |metric| metrics.contains(&metric);
+        let has_percentile_from = |lowest: Percentile| {
+            let mut metrics = metrics.iter();
+            metrics.any(|metric| matches!(metric, Metric::Response(at) if *at >= lowest))
+        };
+        let shows_election = has(Metric::Outage) || has(Metric::ElectionTime) || output == Timeline;
         match self {
-            Self::OtherMachine | Self::OtherDirectory | Self::DelayedAcks => true,
-            Self::RareWrites | Self::ClientTimeout => has(Metric::Outage),
-            Self::CatchUpResolution => has(Metric::CatchUp),
+            // These three have no metric. A report and a comparison state them once, as warnings.
+            Self::OtherMachine => matches!(output, Table | Plot | Timeline | SectionPlot),
+            Self::OtherDirectory => matches!(output, Table | Plot | Timeline),
+            Self::DelayedAcks => output == Caveats,
+            // The tables of faults have the timeouts in their columns or captions.
+            Self::ClientTimeout => has(Metric::Outage) && output != SectionTable,
+            Self::DifferentElectionTimeouts => shows_election && output != SectionTable,
+            Self::DefaultElectionTimeout => {
+                shows_election && !matches!(output, SectionTable | Comparison)
+            }
+            // These plots show single probes, and pool none.
+            Self::MixedProbes => {
+                has_percentile_from(0.into()) && !matches!(output, Timeline | SectionPlot)
+            }
+            Self::RareWrites => has(Metric::Outage),
+            // A finding gives the resolution itself, if its time is below that.
+            Self::CatchUpResolution => has(Metric::CatchUp) && output != Finding,
             Self::OldJoinTimes => has(Metric::JoinTime),
             Self::ListenerTimeout => has(Metric::DeliveryLatency),
-            Self::DifferentElectionTimeouts | Self::DefaultElectionTimeout => {
-                has(Metric::Outage) || has(Metric::ElectionTime) || output == OutputKind::Timeline
-            }
-            Self::MixedProbes => metrics
-                .iter()
-                .any(|metric| matches!(metric, Metric::Response(_))),
-            Self::Steal => metrics.iter().any(
-                |metric| matches!(metric, Metric::Response(at) if *at >= Percentile::from(P99)),
-            ),
+            // The table beside an answer has the note, which has no short wording.
+            Self::Steal => has_percentile_from(P99.into()) && output != Answer,
             Self::CpuLimit => metrics.iter().any(|metric| match metric {
                 Metric::Response(_) | Metric::Mean | Metric::DeliveryLatency => true,
-                _ => output == OutputKind::SectionTable && metric.unit() == "ms",
+                _ => output == SectionTable && metric.unit() == "ms",
             }),
         }
     }

@@ -14,7 +14,7 @@ use super::{Table, Text};
 use crate::groups::metric::Metric;
 use crate::lists::capitalized;
 
-/// The outputs that differ in the kinds of their notes.
+/// The kinds of outputs. A few notes would be false in one, or repeat it.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum OutputKind {
     /// A table from `query/`, or a value that a write-up quotes.
@@ -83,7 +83,7 @@ impl Shown {
     pub(crate) fn notes(&self, output: OutputKind) -> Vec<Note> {
         let kinds = NoteKind::VARIANTS.iter();
         kinds
-            .filter(|kind| kind.is_for(output) && kind.concerns(&self.metrics, output))
+            .filter(|kind| kind.concerns(&self.metrics, output))
             .filter_map(|kind| kind.note(self.rows.iter()))
             .collect()
     }
@@ -99,7 +99,6 @@ impl Table {
     /// Returns the notes on the table's values. Many outputs drop columns, and so their notes.
     pub(crate) fn value_notes(&self) -> Vec<Note> {
         let kinds = NoteKind::VARIANTS.iter();
-        let kinds = kinds.filter(|kind| kind.is_for(self.output));
         kinds.filter_map(|kind| self.value_note(*kind)).collect()
     }
 
