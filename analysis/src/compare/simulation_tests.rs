@@ -12,8 +12,9 @@ use super::pairs::{self, Configuration, Pair, PairKind};
 use super::trial::{Statistic, Trial, TrialValue};
 use super::{Judgement, Setting};
 use crate::input::data::Data;
+use crate::input::run::Round;
 use crate::stats::simulation_tests::Random;
-use crate::stats::{self, NOISE};
+use crate::stats::{NOISE, Sample};
 
 const SEED: u64 = 20_260_302;
 
@@ -74,8 +75,8 @@ fn is_precise(sides: &[Vec<Trial>; 2]) -> bool {
     };
     let [first, second] = sides
         .each_ref()
-        .map(|side| side.iter().map(rate).collect::<Vec<_>>());
-    let ratio = stats::paired_rate_ratio(&second, &first).unwrap().ratio;
+        .map(|side| Sample::rate(&side.iter().map(rate).collect::<Vec<_>>()).unwrap());
+    let ratio = second.divided_by(&first, true).estimate(1.0);
     ratio.interval.unwrap().high / ratio.value <= 1.05
 }
 
@@ -98,8 +99,10 @@ fn simulate_check(
         let second = (first + 1 + random.below(count - 1)) % count;
         for (side, index) in sides.iter_mut().zip([first, second]) {
             side.push(Trial {
-                directory: 0,
-                number: round,
+                round: Round {
+                    source: 0,
+                    trial: round,
+                },
                 ..configuration.trials[index].clone()
             });
         }
