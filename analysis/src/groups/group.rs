@@ -3,9 +3,8 @@
 //! A group's results come from its included trials (`input/run/inclusion.rs`). The report lists the
 //! invalid ones separately.
 
-use std::cell::RefCell;
 use std::collections::HashMap;
-use std::rc::Rc;
+use std::sync::{Arc, Mutex};
 
 use telegraft_formats::results::cause::overload;
 use telegraft_formats::results::{Latencies, LatencyUs, Percentile, RunLine, RunRow};
@@ -33,6 +32,8 @@ pub(crate) const MIN_DURABLE_FLUSHES: f64 = 0.9;
 /// because other programs also cause flushes.
 const MAX_VOLATILE_FLUSHES: f64 = 0.5;
 
+const NO_PANIC: &str = "no thread panics while it fills a cache";
+
 /// The runs of one configuration.
 #[derive(Debug)]
 pub(crate) struct Group<'a> {
@@ -53,14 +54,15 @@ pub(crate) struct Group<'a> {
 }
 
 /// Pooled latencies that several tables and plots use; none if there are no latencies.
-type CachedLatencies = Option<Rc<PooledLatencies>>;
+type CachedLatencies = Option<Arc<PooledLatencies>>;
 
 /// A cache of results from a group's histograms, because several tables and plots need the same.
+/// ⚠ Code that fills it must not call rayon, whose waiting threads take up other work.
 #[derive(Debug, Default)]
 struct Cache {
     /// Pooled latencies by operation and suffix.
-    pooled: RefCell<HashMap<(Op, String), CachedLatencies>>,
-    pooled_values: RefCell<HashMap<(Op, Metric), Rc<PooledValue>>>,
+    pooled: Mutex<HashMap<(Op, String), CachedLatencies>>,
+    pooled_values: Mutex<HashMap<(Op, Metric), Arc<PooledValue>>>,
 }
 
 /// A report has one group for each configuration, so a group equals only itself.
@@ -243,11 +245,11 @@ impl<'a> Group<'a> {
     }
 
     /// Returns a metric over all trials.
-    pub(crate) fn pooled(&self, op: &Op, metric: Metric) -> Rc<PooledValue> {
-        let mut cache = self.cache.pooled_values.borrow_mut();
+    pub(crate) fn pooled(&self, op: &Op, metric: Metric) -> Arc<PooledValue> {
+        let mut cache = self.cache.pooled_values.lock().expect(NO_PANIC);
         let pooled = cache.entry((op.clone(), metric)).or_insert_with(|| {
             if !cpu::is_resolved(&self.included_runs, |run| metric.cpu_time(run)) {
-                return Rc::new(PooledValue::Missing);
+                return Arc::new(PooledValue::Missing);
             }
             let trials = self.per_trial(|run| metric.trial_value(run, op));
             let mut pooled = metric.pool(&trials.iter().collect::<Vec<_>>());
@@ -265,17 +267,17 @@ impl<'a> Group<'a> {
                     interval.high = interval.high.max(us as f64);
                 }
             }
-            Rc::new(pooled)
+            Arc::new(pooled)
         });
-        Rc::clone(pooled)
+        Arc::clone(pooled)
     }
 
     /// Returns the pooled latencies of the trials. A mean of the trials' percentiles would be
     /// meaningless.
-    pub(crate) fn latencies(&self, op: &Op, suffix: &str) -> Option<Rc<PooledLatencies>> {
+    pub(crate) fn latencies(&self, op: &Op, suffix: &str) -> Option<Arc<PooledLatencies>> {
         let key = (op.clone(), suffix.to_owned());
-        let mut cache = self.cache.pooled.borrow_mut();
-        let pool = || pooled(&self.included_runs, op, suffix).map(Rc::new);
+        let mut cache = self.cache.pooled.lock().expect(NO_PANIC);
+        let pool = || pooled(&self.included_runs, op, suffix).map(Arc::new);
         cache.entry(key).or_insert_with(pool).clone()
     }
 }

@@ -6,7 +6,6 @@ use super::disturbance::was_suspended;
 use super::group::Group;
 use super::settings::CLOSED;
 use crate::input::data::Data;
-use crate::input::op::ALL;
 use crate::input::run::{Run, known_us};
 
 /// The only stage in `stages.csv` that followers report too.
@@ -85,8 +84,9 @@ impl Waits {
         };
         // The row has no maximum if an operation got no response, so also read the histogram.
         let histogram_max_us = run
-            .latencies_of(ALL, "")
-            .and_then(|latencies| known_us(latencies.at(1000, 0)));
+            .operations()
+            .filter_map(|row| known_us(run.latencies_of(&row.op, "")?.at(1000, 0)))
+            .max();
         let longest_us = longest(|row| row.response_max_us).max(histogram_max_us);
         let had_no_response = run.config().arrival == CLOSED && run.total(|row| row.ok) == 0;
         Some(Waits {

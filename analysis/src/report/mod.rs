@@ -42,6 +42,7 @@ pub use sections::precision::precision_reached;
 pub use sections::summary::{Row, Summary};
 pub use wording::audit::Audit;
 
+use rayon::prelude::*;
 use telegraft_formats::results::Percentile;
 
 use crate::AnalysisError;
@@ -113,11 +114,10 @@ pub struct Draft {
 /// If a directory cannot be read.
 pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft, AnalysisError> {
     let outline = Outline::read(arguments, percentiles)?;
-    let contexts: Vec<Context<'_>> = outline.entries.iter().map(Entry::context).collect();
-    let own_reports: Vec<OwnReport> = zip(&outline.entries, &contexts)
-        .map(|(entry, context)| OwnReport::new(entry, context))
-        .collect();
-    let values = zip(&outline.entries, &contexts).map(|(entry, context)| {
+    let contexts: Vec<Context<'_>> = outline.entries.par_iter().map(Entry::context).collect();
+    let entries = || outline.entries.par_iter().zip(&contexts);
+    let own_reports = entries().map(|(entry, context)| OwnReport::new(entry, context));
+    let values = entries().map(|(entry, context)| {
         let has_prefix = contexts.len() > 1 && entry.kind != EntryKind::Questions;
         let findings = match entry.kind {
             EntryKind::Questions => Vec::new(),
@@ -129,7 +129,8 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
             &findings,
         )
     });
-    let values: Vec<Values<'_>> = values.collect();
+    let (own_reports, values): (Vec<OwnReport>, Vec<Values<'_>>) =
+        rayon::join(|| own_reports.collect(), || values.collect());
     let (combined, values) = if own_reports.len() == 1 {
         (None, values::file(&contexts[0], &values))
     } else {

@@ -1,13 +1,12 @@
 //! Reads the large files: the per-second rows of all runs, and the histograms of whole runs.
 //!
-//! Each file is read once, in its own thread. Only one decoded histogram per thread is in memory at
+//! Each file is read once, and several in parallel. Only one decoded histogram per CPU is in memory at
 //! a time, because [`Latencies`] leave out the empty buckets.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
 use std::time::Duration;
 
+use rayon::prelude::*;
 use telegraft_formats::results::{
     ClusterRow, HlogInterval, IntervalRow, Latencies, Problem, ResultDir, Row, RunRow,
     SERVICE_SUFFIX,
@@ -32,9 +31,6 @@ const MAX_HLOG_BYTES: u64 = 64 << 20;
 /// `RUN/TAG`.
 const PACKED_LOG: &str = "latency/totals.hlog";
 
-/// The most threads that decode histograms. Each has the latencies of one run in memory.
-const MAX_DECODERS: usize = 8;
-
 /// Reads the large files into the runs of `directory`. Only the `drawn` runs keep their per-second
 /// values. Returns the completions of the runs with faults, by their index.
 pub(super) fn read(
@@ -45,40 +41,25 @@ pub(super) fn read(
         return BTreeMap::new();
     };
     let packed = read_packed(dir, &directory.run_index_by_id, &mut directory.problems);
-    let next_run = AtomicUsize::new(0);
-    let cpus = thread::available_parallelism().map_or(1, usize::from);
-    let (intervals, cluster, decoded) = thread::scope(|scope| {
-        let intervals = scope.spawn(|| {
-            let mut reader = SecondsReader::new(directory, drawn, IntervalRow::FILE);
-            let problems =
-                stream::<IntervalRow>(dir, |line, row| reader.add_interval_row(line, &row));
-            reader.finish(problems)
-        });
-        let cluster = scope.spawn(|| {
-            let mut reader = SecondsReader::new(directory, drawn, ClusterRow::FILE);
-            if !exists(dir.path(), ClusterRow::FILE) {
-                return reader.finish(Vec::new());
-            }
-            let problems = stream::<ClusterRow>(dir, |line, row| reader.add_cluster_row(line, row));
-            reader.finish(problems)
-        });
-        let decode = || {
-            let mut decoded = Vec::new();
-            loop {
-                let index = next_run.fetch_add(1, Ordering::Relaxed);
-                let Some(run) = directory.runs.get(index) else {
-                    return decoded;
-                };
-                decoded.push((index, RunHistograms::read(dir, run, packed.get(&index))));
-            }
-        };
-        let thread_count = cpus.clamp(1, MAX_DECODERS);
-        let threads: Vec<_> = (0..thread_count).map(|_| scope.spawn(decode)).collect();
-        // The map restores the order of the runs.
-        let decoded: BTreeMap<usize, RunHistograms> =
-            threads.into_iter().flat_map(join_thread).collect();
-        (join_thread(intervals), join_thread(cluster), decoded)
-    });
+    let intervals = || {
+        let mut reader = SecondsReader::new(directory, drawn, IntervalRow::FILE);
+        let problems = stream::<IntervalRow>(dir, |line, row| reader.add_interval_row(line, &row));
+        reader.finish(problems)
+    };
+    let cluster = || {
+        let mut reader = SecondsReader::new(directory, drawn, ClusterRow::FILE);
+        if !exists(dir.path(), ClusterRow::FILE) {
+            return reader.finish(Vec::new());
+        }
+        let problems = stream::<ClusterRow>(dir, |line, row| reader.add_cluster_row(line, row));
+        reader.finish(problems)
+    };
+    let decode = || -> Vec<RunHistograms> {
+        let runs = directory.runs.par_iter().enumerate();
+        runs.map(|(index, run)| RunHistograms::read(dir, run, packed.get(&index)))
+            .collect()
+    };
+    let ((intervals, cluster), decoded) = rayon::join(|| rayon::join(intervals, cluster), decode);
     let mut completions = BTreeMap::new();
     for content in [intervals, cluster] {
         directory.problems.extend(content.problems);
@@ -104,8 +85,7 @@ pub(super) fn read(
             }
         }
     }
-    for (index, decoded) in decoded {
-        let run = &mut directory.runs[index];
+    for (run, decoded) in directory.runs.iter_mut().zip(decoded) {
         run.latencies = decoded.latencies;
         run.start = decoded.start;
         // The row for all operations is the last one. Without it, other rows may be missing too.
@@ -116,12 +96,6 @@ pub(super) fn read(
         directory.problems.extend(decoded.problems);
     }
     completions
-}
-
-fn join_thread<T>(thread: thread::ScopedJoinHandle<'_, T>) -> T {
-    thread
-        .join()
-        .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
 fn stream<T: Row>(dir: &ResultDir, each: impl FnMut(u64, T)) -> Vec<Problem> {

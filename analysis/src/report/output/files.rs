@@ -1,10 +1,11 @@
 //! Writes the files of a report.
 
-use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::Path;
+
+use rayon::prelude::*;
 
 use super::html::html;
 use super::own_files;
@@ -50,14 +51,11 @@ pub(crate) fn write(
         let name = format!("{PLOTS}/{}.png", figure.name);
         // A user's document may link to the PNG of an earlier report, so it is kept up to date.
         if with_png || own_files::is_plot(&out.join(&name)) {
-            files.push((name, Cow::Owned(figure.drawing.png(PNG_SCALE))));
+            files.push((name, figure.drawing.png(PNG_SCALE)));
         }
     }
     if !values.is_empty() {
-        files.push((
-            format!("{TABLES}/{VALUES}.tex"),
-            Cow::Borrowed(values.as_bytes()),
-        ));
+        files.push((format!("{TABLES}/{VALUES}.tex"), values.into()));
     }
     files.retain(|(name, _)| !(name.starts_with(TABLES) && is_saved_table(&out.join(name))));
     for (name, _) in &files {
@@ -81,14 +79,14 @@ pub(crate) fn write(
         let path = staging.path().join(directory);
         fs::create_dir(&path).map_err(io_failure("make", &path))?;
     }
-    for (name, content) in &files {
+    files.par_iter().try_for_each(|(name, content)| {
         let write = || {
             let mut file = File::create(staging.path().join(name))?;
             file.write_all(content)?;
             file.sync_all()
         };
-        write().map_err(io_failure("write", &out.join(name)))?;
-    }
+        write().map_err(io_failure("write", &out.join(name)))
+    })?;
     for (name, _) in &files {
         let path = out.join(name);
         let directory = path.parent().unwrap_or(out);
@@ -102,27 +100,29 @@ pub(crate) fn write(
 }
 
 /// Returns the name and content of each file.
-fn files<'a>(document: &'a Document, markdown: &'a str) -> Vec<(String, Cow<'a, [u8]>)> {
-    let mut files = vec![
-        (MARKDOWN.to_owned(), Cow::Borrowed(markdown.as_bytes())),
-        (
-            PAGE.to_owned(),
-            Cow::Owned(html(&super::page::arrange(document)).into_bytes()),
-        ),
-    ];
-    for figure in document.figures() {
+fn files(document: &Document, markdown: &str) -> Vec<(String, Vec<u8>)> {
+    let plots = document.figures().into_par_iter().flat_map_iter(|figure| {
         let name = |extension| format!("{PLOTS}/{}.{extension}", figure.name);
         let plot = figure.standalone();
-        files.push((name("pdf"), Cow::Owned(plot.pdf())));
-        files.push((name("svg"), Cow::Owned(plot.svg.into_bytes())));
-    }
-    for table in document.tables() {
+        [
+            (name("pdf"), plot.pdf()),
+            (name("svg"), plot.svg.into_bytes()),
+        ]
+    });
+    let tables = document.tables().into_par_iter().flat_map_iter(|table| {
         debug_assert!(!table.title().is_empty(), "{} has no title", table.name);
-        for (name, text) in table::files(table) {
-            files.push((format!("{TABLES}/{name}"), Cow::Owned(text.into_bytes())));
-        }
-    }
-    files
+        let files = table::files(table).into_iter();
+        files.map(|(name, text)| (format!("{TABLES}/{name}"), text.into_bytes()))
+    });
+    let (page, others): (String, Vec<_>) = rayon::join(
+        || html(&super::page::arrange(document)),
+        || plots.chain(tables).collect(),
+    );
+    let reports = [
+        (MARKDOWN.to_owned(), markdown.into()),
+        (PAGE.to_owned(), page.into_bytes()),
+    ];
+    reports.into_iter().chain(others).collect()
 }
 
 /// Removes the files of earlier reports in `directory` below `out`, except those that were just

@@ -27,9 +27,9 @@ mod workloads;
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write as _};
-use std::iter::zip;
 use std::path::Path;
 
+use rayon::prelude::*;
 use telegraft_formats::results::Percentile;
 
 use crate::input::arguments::Arguments;
@@ -88,14 +88,12 @@ pub fn write_paper(
     let outline = Outline::read(&results_only, percentiles)?;
     let data = &*outline.whole;
     data.check_readable()?;
-    let questions = outline.questions.report();
-    let reports: Vec<_> = outline
-        .experiments
-        .iter()
-        .map(Part::experiment_report)
-        .collect();
     let union = experiments::union(&outline);
-    let union = union.as_ref().map(Part::report);
+    let reports = outline.experiments.par_iter().map(Part::experiment_report);
+    let ((questions, union), reports): (_, Vec<_>) = rayon::join(
+        || (outline.questions.report(), union.as_ref().map(Part::report)),
+        || reports.collect(),
+    );
     let presented = union.as_ref().or(reports.first()).unwrap_or(&questions);
     let all_systems = Context::new(data);
     let main_system = data.of_system(&data.subject);
@@ -109,8 +107,9 @@ pub fn write_paper(
     };
     let author = AuthorFiles::find(out);
     let names = names::names(data, &outline.experiments, &author.written());
-    let mut experiments: Vec<_> = zip(&outline.experiments, zip(&names, &reports))
-        .map(|(part, (name, report))| Experiment::new(part, name, report, &data.subject))
+    let mut experiments: Vec<_> = (&outline.experiments, &names, &reports)
+        .into_par_iter()
+        .map(|(part, name, report)| Experiment::new(part, name, report, &data.subject))
         .collect();
     let manuscript = Manuscript::read(&author, MAIN, &names);
     let mut sections = questions::sections(&results, &experiments);
@@ -241,7 +240,8 @@ fn texts_and_plots(
     ]
     .map(|(name, text)| (name.to_owned(), text))
     .into();
-    let mut files: Vec<GeneratedFile> = experiments.iter().flat_map(Experiment::files).collect();
+    let mut files: Vec<GeneratedFile> =
+        experiments.par_iter().flat_map(Experiment::files).collect();
     for section in sections {
         let mut answer = section.answer_latex(presented.context.data, experiments);
         let mut tables = section.floats.tables_latex();

@@ -1,5 +1,6 @@
 //! The topics of a report, in their order: what each answers, and what its section shows.
 
+use rayon::prelude::*;
 use telegraft_formats::settings::Setting;
 
 use super::answers::{Answer, Question};
@@ -372,32 +373,35 @@ pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
 
 /// Returns a section for each topic. It begins with the topic's answers.
 pub(super) fn sections(context: &Context<'_>) -> Vec<Section> {
-    let mut sections = Vec::new();
-    for (topic, answers) in TOPICS.iter().zip(answers_by_topic(context)) {
-        let mut section = Section::question(topic.anchor, topic.title);
-        let texts = answers.into_iter().map(|answer| answer.text);
-        section
-            .blocks
-            .extend(distinct(texts).into_iter().map(Block::Answer));
-        let lacks_subject_answer = context.data.program_data.is_some() && section.is_empty();
-        if lacks_subject_answer && !(topic.answers)(context, context).is_empty() {
-            let name = context.data.subject.name();
-            section.paragraph(Text::plain(format!(
-                "There is no separate finding for {name}. The results of all systems follow."
-            )));
-        }
-        (topic.content)(context, &mut section);
-        let has_table = |block: &Block| matches!(block, Block::Table(table) if !table.is_blank());
-        let has_answer = |block: &Block| matches!(block, Block::Answer(_));
-        if section.blocks.iter().any(has_table)
-            && !section.blocks.iter().any(has_answer)
-            && let Some(text) = values(context, topic.metrics)
-        {
-            section.blocks.insert(0, Block::Answer(Text::plain(text)));
-        }
-        sections.push(section);
+    let topics = TOPICS.par_iter().zip(answers_by_topic(context));
+    topics
+        .map(|(topic, answers)| section(context, topic, answers))
+        .collect()
+}
+
+fn section(context: &Context<'_>, topic: &Topic, answers: Vec<Ranked>) -> Section {
+    let mut section = Section::question(topic.anchor, topic.title);
+    let texts = answers.into_iter().map(|answer| answer.text);
+    section
+        .blocks
+        .extend(distinct(texts).into_iter().map(Block::Answer));
+    let lacks_subject_answer = context.data.program_data.is_some() && section.is_empty();
+    if lacks_subject_answer && !(topic.answers)(context, context).is_empty() {
+        let name = context.data.subject.name();
+        section.paragraph(Text::plain(format!(
+            "There is no separate finding for {name}. The results of all systems follow."
+        )));
     }
-    sections
+    (topic.content)(context, &mut section);
+    let has_table = |block: &Block| matches!(block, Block::Table(table) if !table.is_blank());
+    let has_answer = |block: &Block| matches!(block, Block::Answer(_));
+    if section.blocks.iter().any(has_table)
+        && !section.blocks.iter().any(has_answer)
+        && let Some(text) = values(context, topic.metrics)
+    {
+        section.blocks.insert(0, Block::Answer(Text::plain(text)));
+    }
+    section
 }
 
 /// Whether a section is that of a topic.

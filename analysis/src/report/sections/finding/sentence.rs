@@ -5,7 +5,7 @@ use telegraft_formats::results::PositionRow;
 use super::{Content, Finding, Reading, Step};
 use crate::groups::metric::{Metric, PooledValue};
 use crate::groups::pairing::Difference;
-use crate::lists::{capitalized, distinct, join_non_empty, listed, present, text_if};
+use crate::lists::{capitalized, distinct, listed, present, text_if};
 use crate::report::document::Cell;
 use crate::report::wording::cells;
 pub(crate) use crate::report::wording::effects::change::Form;
