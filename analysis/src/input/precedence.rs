@@ -7,8 +7,10 @@ use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Fault;
 
+use crate::input::data::Source;
 use crate::input::read::Directory;
 use crate::input::run::Run;
+use crate::input::situations::Situation;
 use crate::input::system::has_system_file;
 use crate::lists::{distinct, grouped_by_fit};
 
@@ -37,6 +39,13 @@ pub(super) fn sort(directories: &mut [Directory]) {
             directories[at] = directory;
         }
     }
+}
+
+/// Ranks the results of one situation by the same rule. The lowest one counts.
+pub(super) fn of_situation(situation: &Situation, sources: &[Source]) -> impl Ord + use<> {
+    let is_draft = sources[situation.source].options.draft;
+    let ended_at = situation.ended_at.clone();
+    (is_draft, Reverse(ended_at), situation.source)
 }
 
 fn is_finished(directory: &Directory) -> bool {

@@ -34,6 +34,9 @@ pub(crate) struct Situation {
     /// The name of the tested system; empty if the file cannot be read.
     #[serde(skip)]
     pub(crate) system: String,
+    /// When its file was last written. Versions before 0.2.0 did not record that.
+    #[serde(skip)]
+    pub(crate) ended_at: Option<String>,
     pub(crate) name: String,
     /// What happens in the situation.
     pub(crate) text: String,

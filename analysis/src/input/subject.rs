@@ -11,6 +11,7 @@ use telegraft_formats::workload::counted;
 use crate::input::audit_row::is_violation;
 use crate::input::data::Data;
 use crate::input::definition::assign_variants;
+use crate::input::precedence;
 use crate::input::run::Run;
 use crate::input::situations::{Situation, SituationOutcome};
 use crate::input::stress::{Stress, StressOutcome};
@@ -171,10 +172,11 @@ impl Data {
         let runs = self.runs.extract_if(.., is_repeated);
         dropped.extend(runs.map(|run| (run.source, "run")));
         let all_situations = self.situations.clone();
+        let rank = |situation: &Situation| precedence::of_situation(situation, &self.sources);
         let situations = self.situations.extract_if(.., |situation| {
-            let is_earlier =
-                |other: &Situation| other.source < situation.source && other.name == situation.name;
-            situation.outcome != SituationOutcome::Violated && all_situations.iter().any(is_earlier)
+            let supersedes =
+                |other: &Situation| other.name == situation.name && rank(other) < rank(situation);
+            situation.outcome != SituationOutcome::Violated && all_situations.iter().any(supersedes)
         });
         dropped.extend(situations.map(|situation| (situation.source, "situation")));
         for alike in grouped_by(dropped, |kind| *kind) {

@@ -238,6 +238,28 @@ fn edit_rows(path: &Path, from: &str, to: &str) {
 }
 
 #[test]
+fn the_newest_result_of_a_situation_counts_in_any_order() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut paths = [(1, "failed"), (2, "passed")].map(|(day, outcome)| {
+        let path = dir.path().join(outcome);
+        fs::create_dir(&path).unwrap();
+        let file = json!({
+            "schema_version": 1,
+            "system": "mine",
+            "ended_at": format!("2026-03-0{day}T10:00:00Z"),
+            "interrupted": false,
+            "situations": [{"name": "old-leader", "standing": outcome}],
+        });
+        fs::write(path.join("situations.json"), file.to_string()).unwrap();
+        path
+    });
+    assert_eq!(summary(&paths[..1]).consistent, None);
+    assert_eq!(summary(&paths).consistent, Some(true));
+    paths.reverse();
+    assert_eq!(summary(&paths).consistent, Some(true));
+}
+
+#[test]
 fn repetitions_are_counted_and_only_a_violation_changes_the_verdict() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [("v2", "mine"), ("v1", "mine"), ("other", "yours")]

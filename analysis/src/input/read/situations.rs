@@ -13,6 +13,7 @@ use crate::input::situations::Situation;
 #[derive(Default, Deserialize)]
 struct SituationsFile {
     system: String,
+    ended_at: Option<String>,
     interrupted: bool,
     situations: Vec<Situation>,
 }
@@ -50,6 +51,7 @@ pub(super) fn read(directory: &Path, problems: &mut Vec<Problem>) -> Vec<Situati
         }
         for mut situation in file.situations {
             situation.system.clone_from(&file.system);
+            situation.ended_at.clone_from(&file.ended_at);
             situations.push(situation);
         }
     }

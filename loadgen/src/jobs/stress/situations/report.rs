@@ -2,9 +2,10 @@
 
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use serde::{Deserialize, Serialize};
-use telegraft_formats::results::{ResultDir, ResultsError, SCHEMA_VERSION};
+use telegraft_formats::results::{ResultDir, ResultsError, SCHEMA_VERSION, utc};
 use telegraft_formats::workload::{counted, printable};
 
 use super::Request;
@@ -219,6 +220,7 @@ pub(super) fn explain(scripts: &[&Script]) -> String {
 pub struct Report {
     schema_version: u32,
     system: String,
+    ended_at: String,
     interrupted: bool,
     situations: Vec<SituationResult>,
     /// The command that runs the situations that went wrong or did not end.
@@ -251,6 +253,7 @@ impl Report {
         Report {
             schema_version: SCHEMA_VERSION,
             system: request.job.system.to_string(),
+            ended_at: utc::rfc3339(SystemTime::now()),
             interrupted,
             situations: situations.to_vec(),
             rerun_command,
