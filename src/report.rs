@@ -61,7 +61,8 @@ A marker must be on one line. A line must not begin with the marker of a value,
 because Markdown takes such a line for HTML. The figures are files in `plots/`,
 which `telegraft report DIR` writes.
 <!-- telegraft:table NAME from ../results/DIR --> takes the table from other
-results. Their path is relative to the Markdown file.";
+results. Their path is relative to the Markdown file. The marker of a value can
+end with `from experiment NAME`.";
 
 /// Generate a report from stored results.
 ///

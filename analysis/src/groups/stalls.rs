@@ -60,7 +60,8 @@ pub(crate) fn stalls<'a>(group: &Group<'a>, data: &Data) -> Vec<Stall<'a>> {
 /// How long the operations of a trial waited.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Waits {
-    /// The median of the slowest kind of operation; `None` if it is unknown.
+    /// The median of the slowest kind of operation, or a normal send among quick reads would be a stall.
+    /// `None` if it is unknown.
     median_us: Option<u64>,
     /// `None` if a closed loop got no response at all.
     pub(crate) longest_us: Option<u64>,

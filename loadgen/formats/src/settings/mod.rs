@@ -7,7 +7,7 @@
 //! | the column in `runs.csv` | `results/rows/line.rs` |
 //! | the words of reports and comparisons | `results/wording.rs` |
 //!
-//! The settings up to [`Setting::Tls`] have fields in public structs, which cannot grow. A later
+//! The settings up to [`Setting::Tls`] have fields of their own, which `config_hash` covers. A later
 //! one needs only its row in `table.rs`, and the code that acts on it. That code finds the value in
 //! the run's [`Added`]. If the row says that `telegraft node` has an option of the same name, the
 //! replicas get the value without further code.
@@ -136,8 +136,7 @@ impl Setting {
         self.definition().names
     }
 
-    /// Whether the setting's value is stored in [`Added`], because no public struct has a field for
-    /// it.
+    /// Whether the setting's value is stored in [`Added`], because it has no field of its own.
     pub fn is_added(self) -> bool {
         self > Setting::Tls && !self.is_derived()
     }

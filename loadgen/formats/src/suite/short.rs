@@ -84,6 +84,7 @@ impl Short {
             None if self.duration < Duration::from_secs(1) => MAX_CLIENTS_BELOW_A_SECOND,
             None => MAX_CLIENTS,
         };
+        // With any other load, a short trial would have too few operations.
         let is_busy_closed_loop = matches!(
             workload.arrival,
             Arrival::Closed { clients, think: Think::None } if clients <= max_clients
@@ -97,6 +98,7 @@ impl Short {
         let set_up_writes =
             population.users * population.rooms_per_user + population.rooms * population.prefill;
         is_busy_closed_loop
+            // One long wait could fill much of a trial.
             && workload.faults.is_empty()
             // A lost message can stall all clients until the next heartbeat.
             && configuration.extra_settings.loss().is_none()
