@@ -26,7 +26,7 @@ use crate::groups::pairing::Difference;
 use crate::input::data::Data;
 use crate::lists::join_non_empty;
 
-/// The most sides of a trend: each gets a letter, in upper or lower case.
+/// The most sides of a trend: a year of weekly measurements.
 pub const MOST_SIDES: usize = 52;
 
 /// The letters of the sides.
