@@ -3,7 +3,6 @@
 use telegraft_formats::settings::Setting;
 
 use super::workloads::chat_first;
-use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::run::{P50, P90, P99};
@@ -12,7 +11,7 @@ use crate::report::sections::results::latency::{generator_delay, latency_sentenc
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{self, delivery, floor};
 use crate::report::wording::cells;
-use crate::report::wording::context::{Context, keep_first_directory};
+use crate::report::wording::context::Context;
 use crate::report::wording::notes;
 use crate::report::wording::phrases::mix;
 
@@ -31,15 +30,7 @@ const COLUMNS: [Column; 5] = [
 pub(super) fn main_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut groups = context.main_groups();
     groups.retain(|group| !group.included_runs.is_empty());
-    let mut groups = keep_first_directory(groups, |group| group.directory());
-    let mut open = fault_free(groups.clone());
-    open.retain(|group| group.is_open());
-    if open.is_empty() {
-        groups.truncate(1);
-    } else {
-        groups = open;
-    }
-    chat_first(context, groups)
+    chat_first(context, results::latency::open_loops_or_first(groups))
 }
 
 /// Returns the main open loop of the workload `chat`, which is the assignment's own.
@@ -87,35 +78,23 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     groups.retain(|group| !delayed.contains(group));
     groups.extend(&delayed);
     let percentiles = context.data.percentiles_or(&[P50, P90, P99]);
-    let mut columns = COLUMNS.to_vec();
-    columns.extend(
-        percentiles
-            .iter()
-            .map(|percentile| Column::percentile("", *percentile)),
-    );
+    let columns = [COLUMNS.to_vec(), cells::percentile_columns(&percentiles)].concat();
     let mut table = context.table(TableId::Latency, CAPTION, &groups, &columns);
     table.caveats.extend(generator_delay(&groups));
     for group in groups {
         for op in group.operations() {
-            let pooled = group.latencies(op, "");
             let mut row = vec![
-                Cell::text(&group.config().workload).with_doubts(cells::doubts(&[group])),
+                cells::workload(group),
                 Cell::text(op),
                 Cell::text(group.config().replicas.to_string()),
                 Cell::text(Setting::Rtt.amount(group.config())),
                 Cell::number(group.ok_per_s(op)),
             ];
-            row.extend(
-                percentiles
-                    .iter()
-                    .map(|percentile| cells::pooled(pooled.as_deref(), *percentile)),
-            );
+            row.extend(cells::percentiles(group, op, &percentiles));
             table.row(row);
         }
     }
-    let lacks_histograms = table.rows.iter().flatten().any(Cell::is_marked);
     table
-        .notes
-        .extend(cells::missing_histograms_note(lacks_histograms));
-    table.without_columns(|column, _| column.key == "rtt" && delayed.is_empty())
+        .explain_marked_percentiles()
+        .without_columns(|column, _| column.key == "rtt" && delayed.is_empty())
 }

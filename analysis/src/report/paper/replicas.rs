@@ -9,8 +9,8 @@ use crate::groups::pairing::difference_despite_quorum;
 use crate::input::run::{P50, P99};
 use crate::lists::{grouped_by, text_if};
 use crate::number::Number;
-use crate::report::document::{Cell, Column, Table, TableId};
-use crate::report::sections::results::replica_costs::change;
+use crate::report::document::{Cell, Column, Table, TableId, explanations};
+use crate::report::sections::results::replica_costs::change_text;
 use crate::report::sections::results::replicas::{
     comparisons_across_loads, curves, lost_quorum_note, sizes_of, withheld_without_quorum,
 };
@@ -22,10 +22,17 @@ use crate::report::wording::phrases::{self, main_op, share_of_sends};
 const CAPTION: &str = "*Ratio*: throughput relative to the row above. *Change*: throughput compared \
     with the smallest cluster. Both come from paired trials.";
 
-const MESSAGES_CAPTION: &str = " *Messages*: Raft messages of all replicas per operation; a dash \
-    means that they were not counted.";
-
-const LEADER_CAPTION: &str = " *Leader*: the leader's CPU time per operation.";
+/// Each follows the caption if its column has a value.
+const COLUMN_CAPTIONS: [(&str, &str); 2] = [
+    (
+        "messages_per_op",
+        " *Messages*: Raft messages of all replicas per operation; a dash means that they were not counted.",
+    ),
+    (
+        "leader_cpu_us",
+        " *Leader*: the leader's CPU time per operation.",
+    ),
+];
 
 const CPU_LIMIT_CAPTION: &str = " Latency is omitted under a CPU limit.";
 
@@ -64,7 +71,7 @@ fn compared(group: &Group<'_>, base: Option<&Group<'_>>) -> [Cell; 3] {
     };
     let comparison = difference_despite_quorum(group, base, main_op(group), Metric::OkPerS);
     let [ratio, interval] = cells::ratio(comparison, Number::sig3);
-    let percent = comparison.map_or(Cell::Unknown, |comparison| Cell::Text(change(comparison)));
+    let percent = change_text(comparison);
     [ratio, interval, percent].map(|cell| withheld_without_quorum(cell, group, base))
 }
 
@@ -87,21 +94,10 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         groups = context.curves_of(Setting::Replicas).concat();
         groups.retain(|group| !group.is_open());
     }
-    let has_leader = groups
-        .iter()
-        .any(|group| leader_cpu_us_per_op(group).is_some());
-    let messages = |group: &Group<'_>| group.measure(main_op(group), Metric::MessagesPerOp);
-    let has_messages = groups
-        .iter()
-        .any(|group| messages(group).pooled.known().is_some());
+
     let has_cpu_limits = groups.iter().any(|group| group.config().cpus().is_some());
-    // A sweep's paper has its latencies in the table of results.
-    let omits_latency = has_cpu_limits && !context.is_sweep();
-    let caption = CAPTION.to_owned()
-        + &text_if(has_messages, MESSAGES_CAPTION)
-        + &text_if(has_leader, LEADER_CAPTION)
-        + &text_if(omits_latency, CPU_LIMIT_CAPTION);
-    let mut table = context.table(TableId::Replicas, &caption, &groups, &COLUMNS);
+
+    let mut table = context.table(TableId::Replicas, "", &groups, &COLUMNS);
     table.notes.extend(lost_quorum_note(&groups));
     table.facts.retain(|row| !row.has_cpu_limit);
     for (nth, group) in groups.iter().enumerate() {
@@ -115,12 +111,12 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             .iter()
             .find(|other| differ_only_in_replicas(group, other));
         let [_, _, total] = compared(group, smallest.copied());
-        let [messages, _] = cells::measurement(&messages(group));
+        let [messages, _] = cells::measurement(&group.measure(op, Metric::MessagesPerOp));
         let [rate, _] = cells::estimate(group.throughput(op));
         let settings = phrases::settings(context, group, &[Setting::Clients, Setting::Cpus]);
         let is_unlimited = config.cpus().is_none();
         table.row(vec![
-            Cell::text(&config.workload).with_doubts(cells::doubts(&[group])),
+            cells::workload(group),
             Cell::text(settings.join(", ")).only_if(context.is_sweep() && !settings.is_empty()),
             Cell::text(Setting::Cpus.amount(config)).only_if(has_cpu_limits),
             Cell::text(config.replicas.to_string()),
@@ -135,5 +131,11 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             messages,
         ]);
     }
+    // A sweep's paper has its latencies in the table of results.
+    let omits_latency = has_cpu_limits && !context.is_sweep();
+    let caption = CAPTION.to_owned()
+        + &explanations(&COLUMN_CAPTIONS, &COLUMNS, &table.rows)
+        + &text_if(omits_latency, CPU_LIMIT_CAPTION);
+    table.prepend_caption(&caption);
     table
 }

@@ -72,28 +72,19 @@ impl<'c, 'a> Step<'c, 'a> {
     /// Gives the answer and its evidence.
     fn sentences(&self, context: &Context<'_>) -> String {
         let cluster = phrases::replicas(context, self.to);
+        let fewer = clients(self.from);
         let answer = match self.trend() {
-            Trend::Grows => format!(
-                "With {cluster}, throughput has not saturated at {}.",
-                clients(self.from)
-            ),
-            Trend::Flat => format!(
-                "With {cluster}, throughput has saturated by {}.",
-                clients(self.from)
-            ),
-            Trend::Falls => format!(
-                "With {cluster}, throughput saturates, and then falls instead of staying level."
-            ),
-            Trend::Inconclusive => {
-                format!("With {cluster}, the runs do not show whether throughput saturates.")
-            }
+            Trend::Grows => &format!("throughput has not saturated at {fewer}"),
+            Trend::Flat => &format!("throughput has saturated by {fewer}"),
+            Trend::Falls => "throughput saturates, and then falls instead of staying level",
+            Trend::Inconclusive => "the runs do not show whether throughput saturates",
         };
         let latency = match [self.from, self.to].map(median) {
             [Some(from), Some(to)] => format!(" Median latency goes from {from} to {to}."),
             _ => String::new(),
         };
         format!(
-            "{answer} Going from {} to {} ({}) {}{}{}.{latency}",
+            "With {cluster}, {answer}. Going from {} to {} ({}) {}{}{}.{latency}",
             count(self.from.config().clients as u64),
             clients(self.to),
             self.to.config().workload,

@@ -5,7 +5,7 @@ use telegraft_formats::settings::Setting;
 use super::latency::answer_notes;
 use super::workloads::{chat_first, mostly};
 use crate::groups::group::Group;
-use crate::input::run::{P50, P99};
+use crate::input::run::P50;
 use crate::lists::present;
 use crate::number::sig3;
 use crate::report::document::{Cell, Column, Table, TableId};
@@ -58,13 +58,10 @@ fn fastest<'c, 'a>(context: &'c Context<'a>, main: &'c Group<'a>) -> &'c Group<'
         is_same_cluster && !group.is_open() && !group.is_stress()
     });
     let rate = |group: &Group<'_>| group.ok_per_s(main_op(group)).unwrap_or(0.0);
-    let fastest = closed
-        .into_iter()
-        .max_by(|a, b| rate(a).total_cmp(&rate(b)));
-    match fastest {
-        Some(best) if rate(best) > rate(main) => best,
-        _ => main,
-    }
+    // Of equal rates, the last one wins.
+    let all = closed.into_iter().chain([main]);
+    all.max_by(|a, b| rate(a).total_cmp(&rate(b)))
+        .unwrap_or(main)
 }
 
 /// Gives the throughput of the [`main_group`] configuration, and the main cluster's peak throughput
@@ -136,23 +133,19 @@ pub(super) fn table(context: &Context<'_>, in_overview: &[&Group<'_>]) -> Option
         let row = group.config();
         let op = main_op(group);
         let [rate, interval] = estimate(group.throughput(op));
-        let pooled = group.latencies(op, "");
+        let [p50, p99] = cells::p50_and_p99(group, op);
         let settings = phrases::settings(context, group, &[Setting::Clients, Setting::Transport]);
         table.row(vec![
-            Cell::text(&row.workload).with_doubts(cells::doubts(&[group])),
+            cells::workload(group),
             Cell::text(settings.join(", ")).only_if(!settings.is_empty()),
             Cell::text(phrases::transport(group)),
             Cell::text(row.replicas.to_string()),
             Cell::count(row.clients as u64),
             rate,
             interval,
-            cells::pooled(pooled.as_deref(), P50),
-            cells::pooled(pooled.as_deref(), P99),
+            p50,
+            p99,
         ]);
     }
-    let lacks_histograms = table.rows.iter().flatten().any(Cell::is_marked);
-    table
-        .notes
-        .extend(cells::missing_histograms_note(lacks_histograms));
-    Some(table)
+    Some(table.explain_marked_percentiles())
 }

@@ -5,10 +5,9 @@ use super::workloads::is_like_chat;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
-use crate::input::run::{P50, P99};
 use crate::number::sig3;
 use crate::report::document::{Cell, Column, Table, TableId};
-use crate::report::sections::results::replica_costs::change;
+use crate::report::sections::results::replica_costs::change_text;
 use crate::report::sections::results::replicas::{curves, effect, sizes_of};
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, kind_of_trials};
@@ -59,28 +58,19 @@ pub(super) fn table(context: &Context<'_>, sizes: &[&Group<'_>]) -> Table {
     let smallest = sizes[0];
     for op in smallest.operations() {
         for &group in sizes {
-            let p50_change = if group == smallest {
-                None
-            } else {
-                difference(group, smallest, op, Metric::P50).map(change)
-            };
-            let pooled = group.latencies(op, "");
+            let comparison = difference(group, smallest, op, Metric::P50);
+            let p50_change = change_text(comparison).only_if(group != smallest);
+            let [p50, p99] = cells::p50_and_p99(group, op);
             table.row(vec![
-                Cell::text(&group.config().workload).with_doubts(cells::doubts(&[group])),
+                cells::workload(group),
                 Cell::text(op),
                 Cell::text(group.config().replicas.to_string()),
                 Cell::number(group.ok_per_s(op)),
-                cells::pooled(pooled.as_deref(), P50),
-                p50_change
-                    .map_or(Cell::Unknown, Cell::Text)
-                    .with_doubts(cells::doubts(&[smallest])),
-                cells::pooled(pooled.as_deref(), P99),
+                p50,
+                p50_change.with_doubts(cells::doubts(&[smallest])),
+                p99,
             ]);
         }
     }
-    let lacks_histograms = table.rows.iter().flatten().any(Cell::is_marked);
-    table
-        .notes
-        .extend(cells::missing_histograms_note(lacks_histograms));
-    table
+    table.explain_marked_percentiles()
 }

@@ -5,8 +5,9 @@ use telegraft_formats::results::{GeneratorRow, LatencyUs};
 use crate::input::run::ascending;
 use crate::lists::grouped_by;
 use crate::report::document::{Cell, Column, Table, TableId};
-use crate::report::wording::cells::{self, latency, ms};
+use crate::report::wording::cells::{latency, ms};
 use crate::report::wording::context::Context;
+use crate::stats;
 
 const CAPTION: &str = "\
 Results per load generator; the other tables merge them. Percentiles are medians over trials. \
@@ -34,25 +35,18 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     for group in groups {
         let rows = group.included_runs.iter().flat_map(|run| &run.generators);
         for trials in grouped_by(rows, |row| &row.generator) {
-            let seconds: f64 = trials.iter().map(|trial| trial.duration_s).sum();
-            let completed: f64 = trials
-                .iter()
-                .map(|trial| trial.ok_per_s * trial.duration_s)
-                .sum();
+            let completed =
+                |trial: &&GeneratorRow| (trial.ok_per_s * trial.duration_s, trial.duration_s);
+            let throughput = stats::rate(&trials.iter().map(completed).collect::<Vec<_>>());
             let uncertainty_us = trials.iter().map(|trial| trial.start_uncertainty_us).max();
-            table.about(&[group]).row(vec![
-                Cell::text(&group.config().workload),
-                cells::system(group),
+            let values = [
                 Cell::text(&trials[0].generator),
-                Cell::number(if seconds > 0.0 {
-                    Some(completed / seconds)
-                } else {
-                    None
-                }),
+                Cell::number(throughput.map(|rate| rate.value)),
                 median(&trials, |trial| trial.response_p50_us),
                 median(&trials, |trial| trial.response_p99_us),
                 Cell::number(uncertainty_us.filter(|us| *us > 0).map(ms)),
-            ]);
+            ];
+            table.group_row(group, values);
         }
     }
     table

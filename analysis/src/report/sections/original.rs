@@ -2,18 +2,16 @@
 
 use telegraft_formats::results::RunRow;
 
-use crate::groups::group::{Group, pooled};
+use crate::groups::group::Group;
 use crate::groups::metric::Metric;
-use crate::input::op::ALL;
-use crate::input::run::{P50, P95, P99, Run, missed, sum};
+use crate::input::run::{P50, P95, P99, missed, sum};
 use crate::input::system::is_default;
 use crate::number::Number;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, invalid_reason_in_words};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::pluralize;
+use crate::report::wording::phrases::{main_op, pluralize};
 use crate::report::wording::{notes, trials};
-use crate::stats;
 
 /// The published results, with their sources.
 const PUBLISHED: &str = include_str!("original.csv");
@@ -127,18 +125,18 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                     )));
                 }
             }
-            let runs = &group.included_runs;
+
             let system = if is_default(group.config()) {
                 format!("here{}", group.label)
             } else {
                 format!("here, {}{}", group.config().system, group.label)
             };
             let system = Cell::text(system)
-                .marked_if(runs.is_empty() || !group.minor_flaws().is_empty())
+                .marked_if(group.included_runs.is_empty() || !group.minor_flaws().is_empty())
                 .with_doubts(cells::doubts(&[group]));
             table
                 .about(&[group])
-                .row(row(&name, replicas, system, measured_cells(group, runs)));
+                .row(row(&name, replicas, system, measured_cells(group)));
             let left_out = group.runs.iter().filter(|run| !run.is_included());
             let notes =
                 left_out.map(|run| format!("{}: {}", run.name, invalid_reason_in_words(run)));
@@ -184,29 +182,18 @@ fn published_cells(line: Option<&Published>) -> [Cell; VALUES_PER_ROW + 1] {
     })
 }
 
-fn measured_cells(group: &Group<'_>, runs: &[&Run]) -> [Cell; VALUES_PER_ROW + 1] {
-    let totals: Vec<_> = runs.iter().filter_map(|run| total_row(run)).collect();
-    let op = totals.first().map_or(ALL, |row| &row.op);
-    let latencies = pooled(runs, op, "");
-    let percentile = |per_mille| cells::pooled(latencies.as_ref(), per_mille);
-    let total_ms_and_count = |row: &&RunRow| {
-        let ok = row.ok as f64;
-        Some((row.response_mean_us? / 1e3 * ok, ok))
-    };
-    let mean_ms = stats::rate(
-        &totals
-            .iter()
-            .filter_map(total_ms_and_count)
-            .collect::<Vec<_>>(),
-    );
-    let count = |count: &dyn Fn(&RunRow) -> u64| match runs {
+fn measured_cells(group: &Group<'_>) -> [Cell; VALUES_PER_ROW + 1] {
+    let op = main_op(group);
+    let percentile = |per_mille| cells::pooled(group.latencies(op, "").as_deref(), per_mille);
+    let [mean, _] = cells::measurement(&group.measure(op, Metric::Mean));
+    let count = |count: &dyn Fn(&RunRow) -> u64| match group.included_runs.as_slice() {
         [] => Cell::Unknown,
         runs => Cell::count(sum(runs.iter().map(|run| run.total(count)))),
     };
     [
         offered(group.config().target_rate_per_s),
         Cell::number(group.ok_per_s(op)),
-        Cell::number(mean_ms.map(|mean| mean.value)),
+        mean,
         percentile(P50),
         percentile(P95),
         percentile(P99),
@@ -222,14 +209,6 @@ fn offered(rate: Option<f64>) -> Cell {
         Some(rate) => Cell::Number(Number::setting(rate)),
         None => Cell::text("closed loop"),
     }
-}
-
-/// Returns the row of all operations together, or the only row.
-fn total_row(run: &Run) -> Option<&RunRow> {
-    run.row(ALL).or(match run.rows.as_slice() {
-        [only] => Some(only),
-        _ => None,
-    })
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use crate::groups::metric::Metric;
 use crate::input::cluster::LagSample;
 use crate::input::drawn_runs::median_trial;
 use crate::input::run::Run;
-use crate::lists::{distinct, present, text_if};
+use crate::lists::{distinct, grouped_by, present, text_if};
 use crate::plots::timeline::{Quantity, TimelinePlot};
 use crate::plots::{self, Colour, Heading, MAX_LINES};
 use crate::report::document::{Figure, OutputKind, Text};
@@ -43,22 +43,17 @@ fn plotted_runs<'a>(context: &Context<'a>) -> Vec<&'a Run> {
         groups.filter_map(|group| group.runs.iter().filter(has_faults).find(is_plottable));
     let per_workload = context.main_groups().into_iter();
     let per_workload = per_workload.filter_map(|group| group.runs.iter().find(is_plottable));
-    let mut plotted: Vec<&Run> = Vec::new();
-    for &run in with_faults.chain(per_workload) {
-        if plotted.len() < MAX_RUNS_OVER_TIME
-            && !plotted.iter().any(|other| std::ptr::eq(*other, run))
-        {
-            plotted.push(run);
-        }
-    }
-    plotted
+    let runs = grouped_by(with_faults.chain(per_workload), |run| {
+        std::ptr::from_ref(**run)
+    });
+    runs.iter()
+        .take(MAX_RUNS_OVER_TIME)
+        .map(|same| *same[0])
+        .collect()
 }
 
 pub(super) fn timelines_with_faults(context: &Context<'_>) -> Vec<Figure> {
-    let runs = plotted_runs(context).into_iter();
-    let runs = runs.filter(|run| run.has_faults());
-    runs.filter_map(|run| report_timeline(context, run))
-        .collect()
+    report_timelines(context, Run::has_faults)
 }
 
 /// Plots a trial of each system that the answer on faults describes, or else of the first
@@ -70,21 +65,24 @@ pub(crate) fn main_fault_timelines(context: &Context<'_>) -> Vec<Figure> {
     if !figures.is_empty() {
         return figures;
     }
-    let mut others = failover::with_faults(context).concat();
-    // A replica that joins hits no other one, so its run has no outage.
-    others.extend(context.select(|group| group.has_faults() && !group.is_stress()));
-    present([others.into_iter().find_map(typical)])
+    present([fault_groups(context).into_iter().find_map(typical)])
 }
 
 /// Plots a trial of each configuration with faults, beginning with the [`main_fault_timelines`].
 pub(crate) fn all_fault_timelines(context: &Context<'_>) -> Vec<Figure> {
-    let mut groups = failover::main_groups(context).unwrap_or_default();
-    groups.extend(failover::with_faults(context).concat());
-    groups.extend(context.select(|group| group.has_faults() && !group.is_stress()));
-    let groups = distinct(groups).into_iter();
+    let groups = fault_groups(context).into_iter();
     groups
         .filter_map(|group| typical_timeline(context, group))
         .collect()
+}
+
+/// Returns the configurations with faults, beginning with those of the answer.
+fn fault_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let mut groups = failover::main_groups(context).unwrap_or_default();
+    groups.extend(failover::with_faults(context).concat());
+    // A replica that joins hits no other one, so its run has no outage.
+    groups.extend(context.select(|group| group.has_faults() && !group.is_stress()));
+    distinct(groups)
 }
 
 /// Plots the trial with the median outage. If its seconds are unknown, plots the first valid trial
@@ -111,14 +109,15 @@ fn typical_timeline(context: &Context<'_>, group: &Group<'_>) -> Option<Figure> 
 }
 
 pub(super) fn timelines_without_faults(context: &Context<'_>) -> Vec<Figure> {
-    let runs = plotted_runs(context).into_iter();
-    let runs = runs.filter(|run| !run.has_faults());
-    runs.filter_map(|run| report_timeline(context, run))
-        .collect()
+    report_timelines(context, |run| !run.has_faults())
 }
 
-fn report_timeline(context: &Context<'_>, run: &Run) -> Option<Figure> {
-    Some(timeline_figure(context, run, timeline_data(run)?))
+fn report_timelines(context: &Context<'_>, is_wanted: fn(&Run) -> bool) -> Vec<Figure> {
+    let runs = plotted_runs(context)
+        .into_iter()
+        .filter(|run| is_wanted(run));
+    runs.filter_map(|run| Some(timeline_figure(context, run, timeline_data(run)?)))
+        .collect()
 }
 
 fn paper_timeline(context: &Context<'_>, run: &Run) -> Option<Figure> {

@@ -3,7 +3,7 @@
 use crate::input::data::Source;
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
-use crate::lists::{distinct, text_if};
+use crate::lists::{distinct, grouped_by, text_if};
 use crate::number::rounded_seconds;
 use crate::report::document::text::one_line;
 use crate::report::document::{Block, Section, Text};
@@ -25,16 +25,10 @@ pub(crate) fn section(context: &Context<'_>) -> Section {
         pluralize(data.runs.len(), "run")
     )));
     let mut stress_lines: Vec<String> = Vec::new();
-    for (source_index, source) in data.sources.iter().enumerate() {
-        let has_suite = |other: &&Source| other.suite == source.suite;
-        if data.sources[..source_index]
-            .iter()
-            .any(|other| has_suite(&other))
-        {
-            continue;
-        }
-        let same_suite = data.sources.iter().filter(has_suite);
-        let names: Vec<&str> = same_suite.map(|other| &*other.name).collect();
+    let sources = data.sources.iter().enumerate();
+    for same_suite in grouped_by(sources, |&(_, source)| &source.suite) {
+        let (source_index, source) = same_suite[0];
+        let names: Vec<&str> = same_suite.iter().map(|(_, other)| &*other.name).collect();
         let runs: Vec<&Run> = data.runs_in(source_index).collect();
         let directories = names.join(", ");
         let has_several_sources = data.sources.len() > 1;
@@ -54,15 +48,18 @@ pub(crate) fn section(context: &Context<'_>) -> Section {
             continue;
         };
         let build = build_description(source);
-        let Instructions { preface, command } = instructions(source, &runs);
+        let rate = text_if(source.is_search(), " --rate RATE");
         section.paragraph(Text::plain(format!("{prefix}Use the same build{build}.")));
         let options = system_options(&runs);
         if !options.is_empty() {
             section.paragraph(Text::parse(SYSTEM_FILES));
         }
-        section.paragraph(Text::parse(preface));
+        section.paragraph(Text::parse(preface(source, &runs)));
         let hosts = text_if(source.testbed.is_some(), " --hosts HOSTS");
-        section.code("sh", format!("{command}{options}{hosts}"));
+        section.code(
+            "sh",
+            format!("telegraft bench suite.toml{rate}{options}{hosts}"),
+        );
         let suite = Block::Code {
             language: "toml",
             text: suite.trim_end().to_owned(),
@@ -143,29 +140,15 @@ fn stress_commands(context: &Context<'_>, directory: usize, runs: &[&Run]) -> Op
     Some(distinct(lines))
 }
 
-/// The command that repeats a directory's runs, and the text before it.
-struct Instructions {
-    preface: &'static str,
-    command: &'static str,
-}
-
-fn instructions(source: &Source, runs: &[&Run]) -> Instructions {
+/// Returns the text before the command that repeats a directory's runs.
+fn preface(source: &Source, runs: &[&Run]) -> &'static str {
     if source.is_search() {
-        let preface = "This was a search for the highest rate. Save the suite.toml below and run single rates in its \
-                       directory. The files do not record the limits and steps of the search.";
-        return Instructions {
-            preface,
-            command: "telegraft bench suite.toml --rate RATE",
-        };
-    }
-    let preface = if runs.iter().any(|run| run.is_external()) {
+        "This was a search for the highest rate. Save the suite.toml below and run single rates in its \
+         directory. The files do not record the limits and steps of the search."
+    } else if runs.iter().any(|run| run.is_external()) {
         "This load ran on a cluster that was already running (`telegraft load --target`). To put the same load \
          on a fresh cluster, save the suite.toml below and run in its directory:"
     } else {
         "Save the suite.toml below, and run in its directory:"
-    };
-    Instructions {
-        preface,
-        command: "telegraft bench suite.toml",
     }
 }

@@ -11,7 +11,7 @@ use crate::groups::group::Group;
 use crate::input::resources::Replicas;
 use crate::input::run::Run;
 use crate::input::system::is_null_system;
-use crate::lists::{distinct, listed};
+use crate::lists::{distinct, listed, present};
 use crate::number::{sig3, spread};
 use crate::report::document::Text;
 use crate::report::wording::context::Context;
@@ -35,40 +35,31 @@ const SHARED_DISK: &str = "The replicas also shared one disk.";
 const CLOCKS: &str =
     "Lease reads are safe only if clock drift is small, and no clock fault was injected.";
 
-/// A threat without sentences does not apply to the results.
-struct Threat {
-    title: &'static str,
-    sentences: Vec<String>,
-}
-
 /// Returns the threats that apply, each with its title.
 pub(crate) fn threats(context: &Context<'_>) -> Vec<Text> {
-    let mut all = vec![
+    present([
         machines(context),
         short_trials(context),
         emulation(context),
         fault_coverage(context),
         check_limits(context),
-    ];
-    all.retain(|threat| !threat.sentences.is_empty());
-    let text = |Threat { title, sentences }| {
-        Text::parse(&format!("*{title}.* ")).then(Text::plain(sentences.join(" ")))
-    };
-    all.into_iter().map(text).collect()
+    ])
 }
 
-fn emulation(context: &Context<'_>) -> Threat {
-    let mut sentences = Vec::new();
-    if context.data.runs.iter().any(site::is_simulated) {
-        sentences.push(SIMULATED.to_owned());
-    }
-    Threat {
-        title: "Emulated networks and disks",
-        sentences,
-    }
+/// A threat without sentences does not apply to the results.
+fn threat(title: &str, sentences: &[String]) -> Option<Text> {
+    let text = Text::parse(&format!("*{title}.* ")).then(Text::plain(sentences.join(" ")));
+    (!sentences.is_empty()).then_some(text)
 }
 
-fn machines(context: &Context<'_>) -> Threat {
+fn emulation(context: &Context<'_>) -> Option<Text> {
+    if !context.data.runs.iter().any(site::is_simulated) {
+        return None;
+    }
+    threat("Emulated networks and disks", &[SIMULATED.to_owned()])
+}
+
+fn machines(context: &Context<'_>) -> Option<Text> {
     let data = context.data;
     let runs = &data.runs;
     let mut sentences = distinct(runs.iter().map(|run| site::sentence(data, run)));
@@ -88,15 +79,13 @@ fn machines(context: &Context<'_>) -> Threat {
     sentences.extend(generator_cpu_share(runs));
     sentences.extend(stalling_disk(context));
     sentences.extend(hosts::validity_threats(data));
-    if let Some(caveat) = directory_caveat(runs) {
-        sentences.push(caveat.to_owned());
-    }
+    sentences.extend(directory_caveat(runs).map(str::to_owned));
     let title = if has_local {
         "One machine"
     } else {
         "The machines"
     };
-    Threat { title, sentences }
+    threat(title, &sentences)
 }
 
 fn shares_disk(run: &Run) -> bool {
@@ -158,7 +147,7 @@ fn directory_caveat(runs: &[Run]) -> Option<&'static str> {
     )
 }
 
-fn short_trials(context: &Context<'_>) -> Threat {
+fn short_trials(context: &Context<'_>) -> Option<Text> {
     let groups = context.select(|group| !group.is_stress());
     let extent = trials::count_and_length(&groups);
     let subject = if groups.len() < context.groups.len() {
@@ -193,7 +182,7 @@ fn short_trials(context: &Context<'_>) -> Threat {
     } else {
         "Few trials"
     };
-    Threat { title, sentences }
+    threat(title, &sentences)
 }
 
 /// Reports the widest spread between the rates of one closed loop.
@@ -214,7 +203,7 @@ fn trial_spread(groups: &[&Group<'_>]) -> Option<String> {
 }
 
 /// Says which faults the stress runs did not try.
-fn fault_coverage(context: &Context<'_>) -> Threat {
+fn fault_coverage(context: &Context<'_>) -> Option<Text> {
     let stress = &context.data.stress;
     let mut sentences = Vec::new();
     if !stress.is_empty() {
@@ -240,14 +229,11 @@ fn fault_coverage(context: &Context<'_>) -> Threat {
             ));
         }
     }
-    Threat {
-        title: "Fault coverage",
-        sentences,
-    }
+    threat("Fault coverage", &sentences)
 }
 
 /// Says what audits and stress runs cannot see.
-fn check_limits(context: &Context<'_>) -> Threat {
+fn check_limits(context: &Context<'_>) -> Option<Text> {
     let runs = context.data.runs.iter().filter(|run| !run.is_stress());
     let clusters: Vec<_> = runs
         .map(Run::config)
@@ -280,8 +266,5 @@ fn check_limits(context: &Context<'_>) -> Threat {
             "A stress run misses incorrect state that no read observed, unless the replicas' state digests reveal it.".to_owned(),
         );
     }
-    Threat {
-        title: "Limits of the checks",
-        sentences,
-    }
+    threat("Limits of the checks", &sentences)
 }

@@ -120,29 +120,24 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
 fn overloads(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let total = context.data.runs.len();
     let mut sentences = Vec::new();
-    let (with_faults, others): (Vec<&Run>, Vec<&Run>) = context
-        .data
-        .runs
-        .iter()
-        .partition(|run| run.gap_after_faults_ms().is_some());
-    for occurrence in summarise(others.into_iter()) {
-        let cause = match occurrence.worst {
-            Cause::Overload(overload) if occurrence.runs == 1 => format!("{overload}"),
-            Cause::Overload(overload) => format!("{overload:#}"),
-            _ => continue,
-        };
-        let runs = some_of(occurrence.runs, total, "run");
-        let advice = advice(context, occurrence.worst, occurrence.arrival, audience);
-        sentences.push(format!("In {runs}, {cause}.{advice}"));
-    }
-    // The throughput of these runs includes their outages, so it does not measure the overload.
-    for occurrence in summarise(with_faults.into_iter()) {
-        if matches!(occurrence.worst, Cause::Overload(_)) {
+    for has_faults in [false, true] {
+        let runs = context.data.runs.iter();
+        for occurrence in
+            summarise(runs.filter(|run| run.gap_after_faults_ms().is_some() == has_faults))
+        {
+            let cause = match occurrence.worst {
+                // The throughput of these runs includes their outages, so it does not measure the
+                // overload.
+                Cause::Overload(_) if has_faults => {
+                    "the system was overloaded already before the first fault".to_owned()
+                }
+                Cause::Overload(overload) if occurrence.runs == 1 => format!("{overload}"),
+                Cause::Overload(overload) => format!("{overload:#}"),
+                _ => continue,
+            };
             let runs = some_of(occurrence.runs, total, "run");
             let advice = advice(context, occurrence.worst, occurrence.arrival, audience);
-            sentences.push(format!(
-                "In {runs}, the system was overloaded already before the first fault.{advice}"
-            ));
+            sentences.push(format!("In {runs}, {cause}.{advice}"));
         }
     }
     sentences

@@ -1,7 +1,5 @@
 //! The result of a configuration's audits.
 
-use std::fmt;
-
 use serde::{Serialize, Serializer};
 use telegraft_formats::results::Measurement;
 
@@ -13,13 +11,15 @@ use crate::report::document::Cell;
 
 /// The result of a configuration's audits, which compare what each replica holds with what was
 /// acknowledged.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+#[strum(serialize_all = "lowercase")]
 pub enum Audit {
     /// All audits passed.
     Ok,
     /// An audit found a violation.
     Failed,
     /// Not all runs were audited, and no audit found a violation.
+    #[strum(to_string = "ok in {audited}/{of}")]
     Partly {
         /// The number of audited runs.
         audited: usize,
@@ -55,17 +55,6 @@ impl Audit {
         match self {
             Audit::Ok | Audit::Skipped => Cell::text(self.to_string()),
             Audit::Failed | Audit::Partly { .. } => Cell::text(self.to_string()).marked(),
-        }
-    }
-}
-
-impl fmt::Display for Audit {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Audit::Ok => f.write_str("ok"),
-            Audit::Failed => f.write_str("failed"),
-            Audit::Partly { audited, of } => write!(f, "ok in {audited}/{of}"),
-            Audit::Skipped => f.write_str("skipped"),
         }
     }
 }

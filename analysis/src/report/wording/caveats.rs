@@ -4,7 +4,6 @@
 //! the table's question, and repeats the relevant ones with each conclusion.
 
 use telegraft_formats::results::Measurement;
-use telegraft_formats::results::cause::Cause;
 
 use super::context::Context;
 use super::{notes, phrases};
@@ -12,18 +11,13 @@ use crate::groups::causes::summarise;
 use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::input::run::Run;
+use crate::lists::text_if;
 use crate::number::{count, spread};
 use crate::report::document::OutputKind;
 use crate::report::wording::phrases::some_of;
 
 /// A replica is far behind if it lacks as many entries as the run had operations in this time.
 const FAR_BEHIND_S: f64 = 0.5;
-
-/// A cause that disturbed most trials of one configuration.
-struct Caveat {
-    cause: Cause,
-    text: String,
-}
 
 /// A trial in which a replica was far behind.
 struct LaggingTrial<'g, 'a> {
@@ -34,43 +28,32 @@ struct LaggingTrial<'g, 'a> {
 
 /// Returns a sentence or two for each caveat.
 pub(crate) fn sentences(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<String> {
-    let mut caveats: Vec<Caveat> = groups
-        .iter()
-        .flat_map(|group| frequent_causes(context, group))
-        .collect();
-    caveats.sort_by(|a, b| {
-        b.cause
-            .partial_cmp(&a.cause)
-            .expect("measurements are finite")
+    let mut frequent = Vec::new();
+    for &group in groups {
+        let mut causes = summarise(group.included_runs.iter().copied());
+        // A cause that hit few trials hardly affects a result. The threats to validity count all.
+        causes.retain(|cause| cause.runs * 2 > group.included_runs.len());
+        frequent.extend(causes.into_iter().map(|cause| (cause, group)));
+    }
+    frequent.sort_by(|(a, _), (b, _)| {
+        let order = b.worst.partial_cmp(&a.worst);
+        order.expect("measurements are finite")
     });
     let mut sentences = Vec::new();
     sentences.extend(far_behind(context, groups));
     // Name only the worst case of each cause. Mention that there are others, or a reader would
     // assume that the other side of a ratio was undisturbed.
-    for same_cause in caveats.chunk_by(|a, b| b.cause.is_like(a.cause)) {
-        let mut text = same_cause[0].text.clone();
-        if same_cause.len() > 1 {
-            text += " Other configurations were also affected.";
-        }
-        sentences.push(text);
+    for same_cause in frequent.chunk_by(|(a, _), (b, _)| b.worst.is_like(a.worst)) {
+        let (cause, group) = &same_cause[0];
+        let trials = some_of(cause.runs, group.included_runs.len(), "trial");
+        let load = workload_and_load(context, group);
+        let others = text_if(
+            same_cause.len() > 1,
+            " Other configurations were also affected.",
+        );
+        sentences.push(format!("In {trials} of {load}, {:#}.{others}", cause.worst));
     }
     sentences
-}
-
-/// A cause that hit few trials hardly affects a result. The threats to validity count all causes.
-fn frequent_causes(context: &Context<'_>, group: &Group<'_>) -> Vec<Caveat> {
-    let valid = group.included_runs.len();
-    let mut caveats = Vec::new();
-    for summary in summarise(group.included_runs.iter().copied()) {
-        if summary.runs * 2 > valid {
-            let cause = summary.worst;
-            let trials = some_of(summary.runs, valid, "trial");
-            let load = workload_and_load(context, group);
-            let text = format!("In {trials} of {load}, {cause:#}.");
-            caveats.push(Caveat { cause, text });
-        }
-    }
-    caveats
 }
 
 /// Returns the notes that are caveats of a table of rates.
@@ -90,9 +73,8 @@ pub(crate) fn waits_for_ack(group: &Group<'_>) -> bool {
 
 /// For example `overload (3 replicas, 10,000 clients)`.
 pub(crate) fn workload_and_load(context: &Context<'_>, group: &Group<'_>) -> String {
-    let mut words = vec![phrases::replicas(context, group)];
-    words.extend(phrases::load(context, group, &[]));
-    format!("{} ({})", group.config().workload, words.join(", "))
+    let load = phrases::cluster_and_load(context, group, &[]);
+    format!("{} ({load})", group.config().workload)
 }
 
 /// Returns the maximum replication lag in entries.

@@ -1,23 +1,28 @@
 //! Cells, phrases and numbers that several parts of a report share.
 
 use std::collections::BTreeMap;
+use std::iter::zip;
 
 use telegraft_formats::results::{LatencyUs, Percentile, RunVerdict};
 use telegraft_formats::settings::Setting;
 
 use super::context::Context;
 use super::english;
+use crate::groups::distortion::Distortion;
 use crate::groups::group::{Group, PooledLatencies};
 use crate::groups::measurement::Measurement;
 use crate::groups::metric::{Metric, PooledValue};
 use crate::groups::pairing::Difference;
 use crate::input::op::Op;
-use crate::input::run::{Run, known_us};
-use crate::number::{Number, spread};
+use crate::input::run::{P50, P99, Run, known_us};
+use crate::number::{Number, mean, spread};
 use crate::plots::sweep::{DrawnEstimate, PointValue};
 use crate::plots::{Heading, Latency};
-use crate::report::document::{Cell, Doubt, Table, Text};
+use crate::report::document::{Cell, Column, Doubt, Table, Text};
 use crate::stats::Estimate;
+
+/// Explains the marks on percentiles.
+pub(crate) const MISSING_HISTOGRAMS: &str = "Excludes trials whose histograms are missing or corrupt. If all are, the value is the median over trials.";
 
 /// Whether more than one in five trials is `excluded`. The remaining trials may then not be
 /// representative.
@@ -38,18 +43,25 @@ pub(crate) fn has_many_excluded(group: &Group<'_>) -> bool {
 
 /// Returns the doubts on the values of some groups, and so on their ratios.
 pub(crate) fn doubts(groups: &[&Group<'_>]) -> Vec<Doubt> {
-    let mut doubts = Vec::new();
-    for group in groups {
-        doubts.extend(group.distortions().into_iter().map(|distortion| Doubt {
-            distortion,
-            subject: format!(
-                "{}, {}",
-                group.config().workload,
-                group.system_for_readers()
-            ),
-        }));
-    }
-    doubts
+    let distorted = groups.iter().filter(|group| group.is_distorted());
+    distorted
+        .flat_map(|group| doubts_on(&subject(group), group.distortions()))
+        .collect()
+}
+
+/// Returns a doubt on `subject` for each distortion.
+pub(crate) fn doubts_on(subject: &str, distortions: Vec<Distortion>) -> Vec<Doubt> {
+    let doubt = |distortion| Doubt {
+        distortion,
+        subject: subject.to_owned(),
+    };
+    distortions.into_iter().map(doubt).collect()
+}
+
+/// For example `chat, telegraft ×3`.
+pub(crate) fn subject(group: &Group<'_>) -> String {
+    let workload = &group.config().workload;
+    format!("{workload}, {}", group.system_for_readers())
 }
 
 /// Like [`doubts`], for the times of the elections that follow a group's load.
@@ -97,6 +109,17 @@ pub(crate) fn count_equal_faults(context: &Context<'_>, table: &mut Table) {
 pub(crate) fn names(group: &Group<'_>, op: &Op) -> Vec<Cell> {
     let workload = Cell::text(&group.config().workload);
     vec![workload, Cell::text(op), system(group)]
+}
+
+/// Returns a row that begins with the workload and the system of a group.
+pub(crate) fn row(group: &Group<'_>, values: impl IntoIterator<Item = Cell>) -> Vec<Cell> {
+    let names = [Cell::text(&group.config().workload), system(group)];
+    names.into_iter().chain(values).collect()
+}
+
+/// Returns a group's workload, for a table without the column `system`.
+pub(crate) fn workload(group: &Group<'_>) -> Cell {
+    Cell::text(&group.config().workload).with_doubts(doubts(&[group]))
 }
 
 /// Returns a run's name, with a mark if the run is invalid.
@@ -169,6 +192,24 @@ pub(crate) fn pooled(pooled: Option<&PooledLatencies>, percentile: impl Into<Per
     }
 }
 
+/// Returns the [`pooled`] percentiles of an operation's response times.
+pub(crate) fn percentiles(group: &Group<'_>, op: &Op, shown: &[Percentile]) -> Vec<Cell> {
+    let latencies = group.latencies(op, "");
+    let cell = |percentile: &Percentile| pooled(latencies.as_deref(), *percentile);
+    shown.iter().map(cell).collect()
+}
+
+/// Returns the columns for [`percentiles`].
+pub(crate) fn percentile_columns(shown: &[Percentile]) -> Vec<Column> {
+    let column = |percentile: &Percentile| Column::percentile("", *percentile);
+    shown.iter().map(column).collect()
+}
+
+/// Returns the cells for [`Column::P50`] and [`Column::P99`].
+pub(crate) fn p50_and_p99(group: &Group<'_>, op: &Op) -> [Cell; 2] {
+    [P50, P99].map(|per_mille| pooled(group.latencies(op, "").as_deref(), per_mille))
+}
+
 /// Returns a percentile of the response times of all trials together.
 pub(crate) fn response(group: &Group<'_>, op: &Op, percentile: impl Into<Percentile>) -> LatencyUs {
     let pooled = group.latencies(op, "");
@@ -191,14 +232,25 @@ pub(crate) fn response_ms(
     known_us(response(group, op, percentile)).map(ms)
 }
 
-/// Explains the marks on percentiles.
-pub(crate) fn missing_histograms_note(lacks_histograms: bool) -> Option<Text> {
-    if !lacks_histograms {
-        return None;
+impl Table {
+    /// Adds the [`row`] of a group, and declares that it is about that group.
+    pub(crate) fn group_row(&mut self, group: &Group<'_>, values: impl IntoIterator<Item = Cell>) {
+        self.about(&[group]).row(row(group, values));
     }
-    Some(Text::warning(
-        "Excludes trials whose histograms are missing or corrupt. If all are, the value is the median over trials.",
-    ))
+
+    /// Begins the caption with a text that depends on the rows.
+    pub(crate) fn prepend_caption(&mut self, text: &str) {
+        self.caption = Text::parse(text).then(std::mem::take(&mut self.caption));
+    }
+
+    /// Explains the marks that [`pooled`] has put on the table's percentiles.
+    pub(crate) fn explain_marked_percentiles(mut self) -> Table {
+        let mut cells = self.rows.iter().flat_map(|row| zip(&self.columns, row));
+        if cells.any(|(column, cell)| column.metric.is_some() && cell.is_marked()) {
+            self.notes.push(Text::warning(MISSING_HISTOGRAMS));
+        }
+        self
+    }
 }
 
 /// Returns the value with the digits that it has in tables.
@@ -222,13 +274,23 @@ pub(crate) fn measurement(measured: &Measurement) -> [Cell; 2] {
     let [value, interval] = estimate(measured.pooled.known());
     let value = match value {
         _ if measured.pooled == PooledValue::BeyondTimeout => Cell::BeyondTimeout,
-        Cell::Number(number) if measured.is_lower_bound => {
-            Cell::text(format!(">{}", number.rounded_down()))
-        }
+        Cell::Number(number) if measured.is_lower_bound => lower_bound(number),
         Cell::Number(number) if measured.has_few_samples => Cell::Sparse(number),
         value => value,
     };
     [value, interval]
+}
+
+fn lower_bound(number: Number) -> Cell {
+    Cell::text(format!(">{}", number.rounded_down()))
+}
+
+/// Returns the mean and the range of the trials' values. A lower bound has no range.
+pub(crate) fn mean_and_range(values: &[f64], is_lower_bound: bool) -> [Cell; 2] {
+    match mean(values) {
+        Some(mean) if is_lower_bound => [lower_bound(Number::sig3(mean)), Cell::Unknown],
+        mean => [Cell::number(mean), range(values)],
+    }
 }
 
 /// Returns a ratio and its interval as cells. Rounding never makes the interval seem to include 1.

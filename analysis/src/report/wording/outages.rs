@@ -5,10 +5,11 @@ use telegraft_formats::results::{EventKind, Measurement};
 use super::cells::rounded;
 use crate::groups::faults::any_lost_quorum;
 use crate::groups::group::Group;
+use crate::groups::metric::Metric;
 use crate::input::faults::outlasts_election;
-use crate::input::run::Run;
+use crate::input::op::ALL;
 use crate::number::mean;
-use crate::stats::{self, Estimate};
+use crate::stats::Estimate;
 
 pub(crate) fn trial_outages_ms(group: &Group<'_>) -> Vec<f64> {
     group.per_trial(|run| Some(run.outage()?.ms))
@@ -23,8 +24,7 @@ pub(crate) fn unrecovered_trials(group: &Group<'_>) -> usize {
 
 /// Whether the group's outage is only a lower bound, because that of a trial is.
 pub(crate) fn is_lower_bound(group: &Group<'_>) -> bool {
-    let outages = group.per_trial(Run::outage);
-    outages.iter().any(|outage| outage.is_lower_bound)
+    group.measure(ALL, Metric::Outage).is_lower_bound
 }
 
 /// Returns the mean of a column, if all valid trials have it.
@@ -49,16 +49,11 @@ pub(crate) fn early_leader_ms(group: &Group<'_>) -> Option<f64> {
 /// Returns the longest time without a successful write, in milliseconds, as the mean of the trials.
 /// A lower bound is rounded down, and has no interval.
 pub(crate) fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
-    let trials = trial_outages_ms(group).into_iter().map(|ms| (ms, 1.0));
-    let mean = stats::rate(&trials.collect::<Vec<_>>())?;
-    if !is_lower_bound(group) {
-        return Some(mean);
+    let mut mean = group.measure(ALL, Metric::Outage).pooled.known()?;
+    if is_lower_bound(group) {
+        mean.value = rounded(mean).rounded_down().value;
     }
-    Some(Estimate {
-        value: rounded(mean).rounded_down().value,
-        interval: None,
-        ..mean
-    })
+    Some(mean)
 }
 
 /// Returns the clients' timeout if it may explain an outage. A killed replica closes its

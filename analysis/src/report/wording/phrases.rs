@@ -115,15 +115,22 @@ pub(crate) fn load_with(
     distinct(phrases)
 }
 
-/// Ends a sentence about a configuration. It names the settings except those in `already_named`,
-/// and the number of trials if they are too few for an interval.
-pub(crate) fn ended_with_load(
+/// Like [`load`], after the name of the cluster: `3 replicas, 64 clients`.
+pub(crate) fn cluster_and_load(
     context: &Context<'_>,
-    text: &str,
     group: &Group<'_>,
     already_named: &[Setting],
 ) -> String {
-    let with = with_clause(&load(context, group, already_named));
+    let cluster = vec![replicas(context, group)];
+    [cluster, load(context, group, already_named)]
+        .concat()
+        .join(", ")
+}
+
+/// Ends a sentence about a configuration. It names the load, and the number of trials if they are
+/// too few for an interval.
+pub(crate) fn ended_with_load(context: &Context<'_>, text: &str, group: &Group<'_>) -> String {
+    let with = with_clause(&load(context, group, &[]));
     ended_with_trials(&format!("{text}{with}"), group)
 }
 
@@ -169,21 +176,21 @@ pub(crate) fn caveat_clause(ratios: &[Difference]) -> String {
 }
 
 fn ratio_caveats(ratios: &[Difference]) -> String {
-    let trials = ratios
-        .iter()
-        .map(|difference| difference.ratio.trials)
-        .min();
-    let few = trials
-        .and_then(few_trials)
-        .map(|few| few + ", too few for a CI");
+    let trials = ratios.iter().map(|difference| difference.ratio.trials);
     let spans_directories = ratios.iter().any(|difference| difference.spans_directories);
+    let directories = text_if(spans_directories, ACROSS_DIRECTORIES);
     join_non_empty(
         [
-            few.unwrap_or_default(),
-            text_if(spans_directories, ACROSS_DIRECTORIES),
+            too_few_for_interval(trials).unwrap_or_default(),
+            directories,
         ],
         "; ",
     )
+}
+
+/// Counts the fewest of some results' `trials`, if they are too few for an interval.
+pub(crate) fn too_few_for_interval(trials: impl Iterator<Item = usize>) -> Option<String> {
+    Some(few_trials(trials.min()?)? + ", too few for a CI")
 }
 
 /// Names a configuration as the subject of `verb`: `1 replica handles`, `3 replicas handle`.
@@ -312,16 +319,14 @@ fn versus(difference: Difference, unit: &str, other: &str) -> String {
 /// The unit of throughputs in a sentence.
 pub(crate) const PER_SECOND: &str = " ops/s";
 
-/// Describes the ratio of two throughputs, after `handles`. It may name the `other` side:
-/// `32 % fewer than 1`.
-pub(crate) fn throughput(difference: Difference, unit: &str, other: Option<&str>) -> String {
-    let other_after = |word: &str| other.map_or(String::new(), |other| format!(" {word} {other}"));
+/// Describes the ratio of two throughputs, after `handles`: `32 % fewer ops/s than 1`.
+pub(crate) fn throughput(difference: Difference, other: &str) -> String {
     if let Some(clause) = insignificant(difference) {
-        return versus(difference, unit, &other_after("with")) + &clause;
+        return versus(difference, PER_SECOND, &format!(" with {other}")) + &clause;
     }
     let change = change_in_words(difference.ratio.value, ["fewer", "more", "many"]);
-    let than = other_after(than_or_as(difference.ratio.value));
-    format!("{change}{unit}{than}{}", basis(difference))
+    let than = than_or_as(difference.ratio.value);
+    format!("{change}{PER_SECOND} {than} {other}{}", basis(difference))
 }
 
 /// Describes the ratio of two latencies, after `the p99 is`: `27 % lower`.

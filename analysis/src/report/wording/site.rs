@@ -20,10 +20,14 @@ pub(crate) fn is_simulated(run: &Run) -> bool {
     run.config().places().is_some() || Setting::except_system_and_replicas().any(is_slower)
 }
 
-/// Hosts with the same kernel are one machine.
-fn machine_count(testbed: &Testbed) -> usize {
+/// Counts the hosts of a testbed. If they are fewer machines, that number follows after `share`.
+fn hosts_and_machines(testbed: &Testbed, share: &str) -> String {
     let hosts = testbed.hosts.iter();
-    distinct(hosts.map(|host| host.environment.boot_id.as_ref().unwrap_or(&host.name))).len()
+    // Hosts with the same kernel are one machine.
+    let machines =
+        distinct(hosts.map(|host| host.environment.boot_id.as_ref().unwrap_or(&host.name))).len();
+    let shared = format!("{share} {}", pluralize(machines, "machine"));
+    pluralize(testbed.hosts.len(), "host") + &text_if(machines < testbed.hosts.len(), shared)
 }
 
 /// Describes the machines of `--hosts`: `a testbed of 3 hosts that share 1 machine`. A run with few
@@ -33,13 +37,8 @@ pub(crate) fn testbed(data: &Data, run: &Run) -> Option<String> {
     let Some(testbed) = &data.sources[run.source].testbed else {
         return Some("replicas on other hosts".to_owned());
     };
-    let hosts = testbed.hosts.len();
-    let machines = machine_count(testbed);
-    let shared = text_if(
-        machines < hosts,
-        format!(" that share {}", pluralize(machines, "machine")),
-    );
-    Some(format!("a testbed of {}{shared}", pluralize(hosts, "host")))
+    let hosts = hosts_and_machines(testbed, " that share");
+    Some(format!("a testbed of {hosts}"))
 }
 
 /// Whether two runs were started on one machine, even if they are in different directories.
@@ -59,13 +58,8 @@ pub(crate) fn sentence(data: &Data, run: &Run) -> String {
     if !is_local(run) {
         return match &source.testbed {
             Some(testbed) => {
-                let hosts = testbed.hosts.len();
-                let machines = machine_count(testbed);
-                let shared = text_if(
-                    machines < hosts,
-                    format!(", which shared {}", pluralize(machines, "machine")),
-                );
-                format!("The replicas ran on {}{shared}.", pluralize(hosts, "host"))
+                let hosts = hosts_and_machines(testbed, ", which shared");
+                format!("The replicas ran on {hosts}.")
             }
             None => "The replicas ran on other hosts.".to_owned(),
         };

@@ -2,75 +2,38 @@
 
 use crate::groups::group::Group;
 use crate::input::run::Run;
-use crate::lists::{distinct, listed, span};
+use crate::lists::{distinct, grouped_by_fit, listed, span};
 use crate::number::all_digits;
 use crate::report::document::Text;
 
 /// The most combinations of trial count and length that a sentence lists separately.
 const MAX_LISTED_PLANS: usize = 3;
 
-/// The number of trials of some configurations, and their length in seconds. Each may be a range.
-struct CountAndLength {
-    trials: String,
-    seconds: String,
-    is_single_trial: bool,
-}
-
-impl CountAndLength {
-    /// Returns `None` if no trial is valid.
-    fn from_groups(groups: &[&Group<'_>]) -> Option<Self> {
-        let counts = groups.iter().map(|group| group.included_runs.len() as f64);
-        let runs = groups.iter().flat_map(|group| &group.included_runs);
-        Some(CountAndLength {
-            is_single_trial: groups.iter().all(|group| group.included_runs.len() <= 1),
-            trials: span(counts.filter(|count| *count > 0.0), all_digits)?,
-            seconds: span(runs.map(|run| seconds(run)), all_digits)?,
-        })
-    }
-
-    /// For example `20 trials of 0.35 s`.
-    fn text(&self) -> String {
-        let plural = if self.is_single_trial { "" } else { "s" };
-        format!("{} trial{plural} of {} s", self.trials, self.seconds)
-    }
-}
-
-/// For example `20 trials of 0.35 s`; `None` if no trial is valid.
+/// For example `20 trials of 0.35 s`; `None` if no trial is valid. Each number may be a range.
 pub(crate) fn count_and_length(groups: &[&Group<'_>]) -> Option<String> {
-    Some(CountAndLength::from_groups(groups)?.text())
+    let counts = groups.iter().map(|group| group.included_runs.len() as f64);
+    let trials = span(counts.filter(|count| *count > 0.0), all_digits)?;
+    let runs = groups.iter().flat_map(|group| &group.included_runs);
+    let seconds = span(runs.map(|run| seconds(run)), all_digits)?;
+    let plural = if trials == "1" { "" } else { "s" };
+    Some(format!("{trials} trial{plural} of {seconds} s"))
 }
 
-/// The trials that a configuration was given, valid or not.
-#[derive(Clone, Copy, PartialEq)]
-struct Plan {
-    trials: usize,
-    seconds: f64,
+/// Returns the number of trials that a configuration was given, valid or not, and their seconds.
+fn plan(group: &Group<'_>) -> Option<(usize, f64)> {
+    Some((group.runs.len(), seconds(group.included_runs.first()?)))
 }
 
-fn plan(group: &Group<'_>) -> Option<Plan> {
-    Some(Plan {
-        trials: group.runs.len(),
-        seconds: seconds(group.included_runs.first()?),
-    })
-}
-
-/// Returns the trials of each [`Plan`] with the names of its workloads. Returns `None` if there is
+/// Returns the trials of each [`plan`] with the names of its workloads. Returns `None` if there is
 /// only one plan, if there are too many to list, or if a workload has several.
-fn by_workload(groups: &[&Group<'_>]) -> Option<Vec<(CountAndLength, String)>> {
+fn by_workload(groups: &[&Group<'_>]) -> Option<Vec<(String, String)>> {
     let mut per_plan = Vec::new();
     let mut all_names: Vec<&str> = Vec::new();
-    for shared_plan in distinct(groups.iter().filter_map(|group| plan(group))) {
-        let mut same_plan = groups.to_vec();
-        same_plan.retain(|group| plan(group) == Some(shared_plan));
-        if let Some(extent) = CountAndLength::from_groups(&same_plan) {
-            let names = distinct(
-                same_plan
-                    .iter()
-                    .map(|group| group.config().workload.as_str()),
-            );
-            per_plan.push((extent, names.join(", ")));
-            all_names.extend(names);
-        }
+    let measured = groups.iter().copied().filter(|group| plan(group).is_some());
+    for same_plan in grouped_by_fit(measured, |same, group| plan(same[0]) == plan(group)) {
+        let names = distinct(same_plan.iter().map(|group| &*group.config().workload));
+        per_plan.push((count_and_length(&same_plan)?, names.join(", ")));
+        all_names.extend(names);
     }
     let has_one_plan_per_workload = distinct(&all_names).len() == all_names.len();
     if !has_one_plan_per_workload || !(2..=MAX_LISTED_PLANS).contains(&per_plan.len()) {
@@ -81,13 +44,13 @@ fn by_workload(groups: &[&Group<'_>]) -> Option<Vec<(CountAndLength, String)>> {
 
 /// Like [`count_and_length`], and tells workloads apart:
 /// `20 trials of 0.35 s (write-heavy) and 3 trials of 2.5 s (chat)`.
-pub(crate) fn count_and_length_by_workload(groups: &[&Group<'_>]) -> Option<String> {
+fn count_and_length_by_workload(groups: &[&Group<'_>]) -> Option<String> {
     let Some(per_plan) = by_workload(groups) else {
         return count_and_length(groups);
     };
     let per_plan = per_plan
         .iter()
-        .map(|(extent, names)| format!("{} ({names})", extent.text()));
+        .map(|(extent, names)| format!("{extent} ({names})"));
     Some(listed(per_plan, "and"))
 }
 
@@ -98,10 +61,10 @@ pub(crate) fn in_short(groups: &[&Group<'_>]) -> Option<String> {
     };
     let others = per_plan[1..]
         .iter()
-        .map(|(extent, names)| format!("{names}: {}", extent.text()));
+        .map(|(extent, names)| format!("{names}: {extent}"));
     let others = others.collect::<Vec<_>>().join("; ");
     let (first, _) = &per_plan[0];
-    Some(format!("{} ({others})", first.text()))
+    Some(format!("{first} ({others})"))
 }
 
 /// Returns the length of a trial to the millisecond, because a recording may end at any time.

@@ -5,12 +5,12 @@ use telegraft_formats::results::SettingValue;
 use super::sweep::command_paths;
 use crate::groups::key::Key;
 use crate::groups::search::{Capacity, SearchCaveat, capacities};
-use crate::lists::{distinct, grouped_by, join_non_empty, listed, some_of, text_if};
+use crate::lists::{distinct, grouped_by, join_non_empty, listed, present, some_of, text_if};
 use crate::number::{Number, all_digits};
 use crate::report::document::{Cell, Column, Doubt, Figure, Table, TableId, Text, doubts};
 use crate::report::query::{MAX_RATE, PlotLayout, Results, TableLayout, View};
 use crate::report::sections::sweep_figures;
-use crate::report::wording::cells::heading;
+use crate::report::wording::cells::{doubts_on, heading};
 use crate::report::wording::context::Context;
 use crate::report::wording::effects::change::Form;
 use crate::report::wording::load::{reads_note, search_note};
@@ -27,37 +27,27 @@ const COLUMNS: [Column; 5] = [
     Column::number("lowest_failing_per_s", "lowest failing rate", "ops/s"),
 ];
 
-/// The searched configurations of a report.
-pub(super) struct Capacities<'a> {
-    /// Each capacity, labelled by the settings that distinguish it. A single one has no label.
-    pub(super) configurations: Vec<(String, Capacity<'a>)>,
-    /// The first setting in which the configurations differ, as the value of `plot --x`.
-    axis: &'static str,
-    /// A sentence with the SLO, if all have the same.
-    slo: String,
+/// Returns each capacity, named by the settings that distinguish it. A single one has no name.
+pub(super) fn named_capacities<'a>(context: &Context<'a>) -> Vec<(String, Capacity<'a>)> {
+    let mut all = capacities(context.data);
+    if let Some(key) = first_varying_key(&all) {
+        all.sort_by(|one, other| numeric_value(key, one).total_cmp(&numeric_value(key, other)));
+    }
+    let names = searches::names(&all.iter().collect::<Vec<_>>());
+    names.into_iter().zip(all).collect()
 }
 
-impl<'a> Capacities<'a> {
-    pub(super) fn new(context: &Context<'a>) -> Self {
-        let mut all = capacities(context.data);
-        let keys = searches::varying_keys(&all.iter().collect::<Vec<_>>());
-        if let Some(&key) = keys.first() {
-            all.sort_by(|one, other| numeric_value(key, one).total_cmp(&numeric_value(key, other)));
-        }
-        let slos = distinct(all.iter().map(Capacity::slo));
-        let names = searches::names(&all.iter().collect::<Vec<_>>());
-        Capacities {
-            axis: match keys.first() {
-                Some(key) => key.name(),
-                None if slos.len() > 1 => "slo",
-                None => "directory",
-            },
-            slo: match &slos[..] {
-                [slo] if !slo.is_empty() => format!(" SLO: {slo}."),
-                _ => String::new(),
-            },
-            configurations: names.into_iter().zip(all).collect(),
-        }
+fn first_varying_key(all: &[Capacity<'_>]) -> Option<Key> {
+    searches::varying_keys(&all.iter().collect::<Vec<_>>())
+        .first()
+        .copied()
+}
+
+/// Returns a sentence with the SLO, if all searches have the same.
+fn slo_sentence(context: &Context<'_>) -> Option<String> {
+    match &distinct(capacities(context.data).iter().map(Capacity::slo))[..] {
+        [slo] if !slo.is_empty() => Some(format!("SLO: {slo}.")),
+        _ => None,
     }
 }
 
@@ -67,15 +57,6 @@ fn numeric_value(key: Key, capacity: &Capacity<'_>) -> f64 {
         Some(SettingValue::Number(number)) => number,
         Some(SettingValue::Word(_)) | None => 0.0,
     }
-}
-
-/// Returns the doubts on a highest rate. `name` is that of its configuration.
-pub(super) fn rate_doubts(name: &str, capacity: &Capacity<'_>) -> Vec<Doubt> {
-    let doubt = |distortion| Doubt {
-        distortion,
-        subject: name.to_owned(),
-    };
-    capacity.distortions().into_iter().map(doubt).collect()
 }
 
 /// With `is_short`, the other estimates are named only if they are far apart.
@@ -148,19 +129,14 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 
 /// Returns the disturbances of each highest rate.
 pub(crate) fn disturbances(context: &Context<'_>) -> Vec<Doubt> {
-    let mut all = Vec::new();
-    for (name, capacity) in Capacities::new(context).configurations {
-        all.extend(capacity.disturbances().into_iter().map(|distortion| Doubt {
-            distortion,
-            subject: name.clone(),
-        }));
-    }
-    all
+    let all = named_capacities(context).into_iter();
+    all.flat_map(|(name, capacity)| doubts_on(&name, capacity.disturbances()))
+        .collect()
 }
 
 /// Gives the highest rates. A short form lacks the precision of a stable result.
 pub(crate) fn rates(context: &Context<'_>, form: Form) -> Option<String> {
-    let configurations = Capacities::new(context).configurations;
+    let configurations = named_capacities(context);
     let sentences = configurations
         .iter()
         .map(|(name, capacity)| sentence(name, capacity, form != Form::Full));
@@ -169,11 +145,7 @@ pub(crate) fn rates(context: &Context<'_>, form: Form) -> Option<String> {
 
 /// Returns the sentences that define the rates: their SLO, and whether they count polls.
 pub(crate) fn definitions(context: &Context<'_>) -> Vec<String> {
-    let slo = Capacities::new(context).slo.trim_start().to_owned();
-    let mut sentences = vec![slo];
-    sentences.retain(|sentence| !sentence.is_empty());
-    sentences.extend(search_note(context, &context.all()));
-    sentences
+    present([slo_sentence(context), search_note(context, &context.all())])
 }
 
 /// Returns a probed rate with all its digits.
@@ -185,21 +157,16 @@ fn exact(rate_per_s: Option<f64>) -> Cell {
 
 /// The highest rates, if there are several.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let Capacities {
-        configurations,
-        slo,
-        ..
-    } = Capacities::new(context);
+    let configurations = named_capacities(context);
     let groups = context.select(|group| context.source(group).is_search());
     let mut table = context.table(TableId::Capacity, "", &groups, &COLUMNS);
     // The probes above the highest rate are meant to be overloaded.
-    table.notes.clear();
-    let polls = [reads_note(context, &groups), search_note(context, &groups)];
-    table
-        .notes
-        .extend(polls.into_iter().flatten().map(Text::plain));
+
+    let polls = present([reads_note(context, &groups), search_note(context, &groups)]);
+    table.notes = polls.into_iter().map(Text::plain).collect();
     table.caveats.clear();
-    table.caption = Text::plain(format!("{CAPTION}{slo}"));
+    table.caption =
+        Text::plain(present([Some(CAPTION.to_owned()), slo_sentence(context)]).join(" "));
     if configurations.len() < 2 {
         return table.without_empty_columns();
     }
@@ -223,7 +190,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         };
         table.row(vec![
             Cell::text(name).marked_if(is_marked),
-            exact(capacity.rate_per_s()).with_doubts(rate_doubts(name, capacity)),
+            exact(capacity.rate_per_s()).with_doubts(doubts_on(name, capacity.distortions())),
             range,
             Cell::count(rates.len() as u64),
             exact(capacity.lowest_failing_per_s()),
@@ -241,14 +208,15 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// Plots the highest rates, if there are several.
 pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
-    let Capacities {
-        configurations,
-        axis,
-        ..
-    } = Capacities::new(context);
-    if configurations.len() < 2 {
+    let all = capacities(context.data);
+    if all.len() < 2 {
         return Vec::new();
     }
+    let axis = match first_varying_key(&all) {
+        Some(key) => key.name(),
+        None if distinct(all.iter().map(Capacity::slo)).len() > 1 => "slo",
+        None => "directory",
+    };
     let layout = PlotLayout {
         x: axis.to_owned(),
         y: vec![MAX_RATE.to_owned()],

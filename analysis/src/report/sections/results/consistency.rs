@@ -4,6 +4,7 @@ use telegraft_formats::results::PositionRow;
 
 use super::growth::has_unfinished_join;
 use crate::groups::group::Group;
+use crate::input::cluster::LagSample;
 use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::input::situations::SituationOutcome;
@@ -171,32 +172,9 @@ fn caption(groups: &[&Group<'_>], rows: &[Vec<Cell>]) -> String {
     caption.trim_start().to_owned()
 }
 
-/// The samples of all included trials of some configurations.
-#[derive(Default)]
-struct PooledLag {
-    lag_entries: Vec<u64>,
-    stale_entries: Vec<u64>,
-    stale_ms: Vec<f64>,
-}
-
-impl PooledLag {
-    fn new(groups: &[&Group<'_>]) -> PooledLag {
-        let mut pooled = PooledLag::default();
-        let runs = groups
-            .iter()
-            .flat_map(|group| &group.included_runs)
-            .filter(|run| run.has_complete_lag());
-        for sample in runs.flat_map(|run| run.lag_samples()) {
-            pooled.lag_entries.push(sample.lag_entries);
-            pooled.stale_entries.extend(sample.stale_entries);
-            pooled.stale_ms.extend(sample.stale_ms.map(|ms| ms as f64));
-        }
-        pooled
-    }
-}
-
 /// Returns the median by nearest rank, and the maximum.
-fn median_and_max(mut samples: Vec<u64>) -> [Cell; 2] {
+fn median_and_max(samples: &[LagSample], entries: fn(&LagSample) -> Option<u64>) -> [Cell; 2] {
+    let mut samples: Vec<u64> = samples.iter().filter_map(entries).collect();
     samples.sort_unstable();
     match samples.last() {
         Some(&max) => [samples[(samples.len() - 1) / 2], max].map(Cell::count),
@@ -206,14 +184,16 @@ fn median_and_max(mut samples: Vec<u64>) -> [Cell; 2] {
 
 /// Returns the cells after a row's name, over all trials of the `groups`.
 fn values(groups: &[&Group<'_>]) -> Vec<Cell> {
-    let pooled = PooledLag::new(groups);
-    let [lag_p50, lag_max] = median_and_max(pooled.lag_entries);
-    let [stale_p50, stale_max] = median_and_max(pooled.stale_entries);
     let all: Vec<&Run> = groups.iter().flat_map(|group| group.runs.clone()).collect();
     let included: Vec<&Run> = groups
         .iter()
         .flat_map(|group| group.included_runs.clone())
         .collect();
+    let complete = included.iter().filter(|run| run.has_complete_lag());
+    let samples: Vec<LagSample> = complete.flat_map(|run| run.lag_samples()).collect();
+    let [lag_p50, lag_max] = median_and_max(&samples, |sample| Some(sample.lag_entries));
+    let [stale_p50, stale_max] = median_and_max(&samples, |sample| sample.stale_entries);
+    let stale_ms = samples.iter().filter_map(|sample| sample.stale_ms).max();
     let is_scraped = included.iter().any(|run| run.cluster.is_some());
     let has_terms = !included.is_empty() && included.iter().all(|run| run.has_polled_terms());
     let audited = all.iter().filter(|run| run.audited()).count();
@@ -232,17 +212,16 @@ fn values(groups: &[&Group<'_>]) -> Vec<Cell> {
         lag_max,
         stale_p50,
         stale_max,
-        Cell::number(pooled.stale_ms.into_iter().reduce(f64::max)),
+        Cell::number(stale_ms.map(|ms| ms as f64)),
     ]
 }
 
 /// Lag and staleness of replicas by workload and system.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = sampled_groups(context);
-    let rows = groups.iter().map(|group| {
-        let name = vec![Cell::text(&group.config().workload), cells::system(group)];
-        [name, values(&[group])].concat()
-    });
+    let rows = groups
+        .iter()
+        .map(|group| cells::row(group, values(&[group])));
     table_with_rows(context, &groups, rows.collect())
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use telegraft_formats::results::LatencyUs;
+use telegraft_formats::results::{LatencyUs, RunRow};
 
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, Replicas};
@@ -138,6 +138,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = context.select(has_deliveries);
     // Programs read the default percentiles, so they stay beside the chosen ones.
     let percentiles = &context.data.percentiles | &BTreeSet::from([P50, P99, 1000].map(Into::into));
+    let percentiles: Vec<_> = percentiles.into_iter().collect();
     let percentile_columns = percentiles.iter().map(|percentile| Column {
         header: Column::percentile("", *percentile).header,
         ..Column::percentile("seen ", *percentile)
@@ -147,25 +148,16 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table(TableId::Delivery, CAPTION, &groups, &columns);
     let op = delivery();
     for group in groups {
-        let times = group.latencies(&op, "");
         let sends = group.latencies(SEND, "");
-        let rows = || {
-            group
-                .included_runs
-                .iter()
-                .copied()
-                .filter_map(|run| run.row(&op))
+        let total = |count: fn(&RunRow) -> u64| {
+            let counts = group.per_trial(|run| run.row(&op).map(count));
+            Cell::count(sum(counts.into_iter()))
         };
-        let mut row = vec![Cell::text(&group.config().workload), cells::system(group)];
-        row.extend(
-            percentiles
-                .iter()
-                .map(|percentile| cells::pooled(times.as_deref(), *percentile)),
-        );
+        let mut row = cells::row(group, cells::percentiles(group, &op, &percentiles));
         row.extend([
             cells::pooled(sends.as_deref(), P50),
-            Cell::count(sum(rows().map(|row| row.ok))),
-            Cell::count(sum(rows().map(|row| row.unfinished))),
+            total(|row| row.ok),
+            total(|row| row.unfinished),
             Cell::number(group.mean_cores(|run| run.cpu_time(Replicas::All))),
             cells::trials(group),
         ]);

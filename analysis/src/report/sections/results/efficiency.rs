@@ -69,9 +69,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let [per_cpu_s, interval] = estimate(group.operations_per_cpu_s(cluster_cpu));
         let [memory, _] = cells::measurement(&group.measure(ALL, Metric::Memory(Replicas::All)));
         let mean = |values: Vec<f64>| Cell::number(mean(&values));
-        rows.push(vec![
-            Cell::text(&group.config().workload),
-            cells::system(group),
+        let values = [
             per_cpu_s,
             interval,
             Cell::number(group.mean_cores(cluster_cpu)),
@@ -87,7 +85,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             })),
             Cell::number(leader_cpu_us_per_op(group)),
             memory,
-        ]);
+        ];
+        rows.push(cells::row(group, values));
     }
     let caption = explanations(&COLUMN_CAPTIONS, &COLUMNS, &rows) + MEANS;
     let mut table = context.table(TableId::Efficiency, &caption, &context.all(), &COLUMNS);

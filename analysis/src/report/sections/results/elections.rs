@@ -245,6 +245,10 @@ fn by_configuration<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> 
     groups.iter().map(elections).collect()
 }
 
+fn in_first_directory<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
+    keep_first_directory(by_configuration(context), |one| one.group.directory())
+}
+
 /// Whether every configuration has elections.
 pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
     context.groups.iter().all(Group::has_elections)
@@ -253,9 +257,7 @@ pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
 /// Returns the configurations that the answer covers, from the fastest to the slowest. They have
 /// the cluster of the first directory's last configuration.
 fn main_curve<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
-    let mut curve = keep_first_directory(by_configuration(context), |elections| {
-        elections.group.directory()
-    });
+    let mut curve = in_first_directory(context);
     if let Some(reference) = curve.last().map(|elections| elections.group) {
         curve.retain(|elections| is_same_cluster(elections.group, reference));
     }
@@ -307,9 +309,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 
 /// Gives the terms per election for the narrowest and the widest range of timeouts.
 pub(crate) fn term_counts(context: &Context<'_>) -> Option<String> {
-    let mut all = keep_first_directory(by_configuration(context), |elections| {
-        elections.group.directory()
-    });
+    let mut all = in_first_directory(context);
     // The last configuration is the reference. The others may differ from it only in their
     // timeouts.
     let reference = all.last()?.group;
@@ -392,30 +392,25 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// Plots the distribution for each timeout; `None` without elections.
 pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
-    let series = |elections: &Elections<'_, '_>| Series {
-        label: marked_label(
-            &elections.label,
-            !cells::election_doubts(elections.group).is_empty(),
-        ),
-        ended_ms: elections
-            .election_times_ms()
-            .into_iter()
-            .filter(|ms| ms.is_finite())
-            .collect(),
-        count: elections.rows.len(),
-        limit_ms: elections.limit_ms(),
-    };
     let all = by_configuration(context);
-    let series: Vec<Series> = all.iter().map(series).collect();
-    let doubts: Vec<_> = all
-        .iter()
-        .flat_map(|elections| cells::election_doubts(elections.group))
-        .collect();
-    let heading = heading("elections", "Leader election time");
-    let caption = "Cumulative distribution for each election timeout.";
-    if series.is_empty() {
+    if all.is_empty() {
         return None;
     }
-    let plot = cumulative::draw(&heading, &series);
+    let mut series = Vec::new();
+    let mut doubts = Vec::new();
+    for elections in &all {
+        let own_doubts = cells::election_doubts(elections.group);
+        let mut ended_ms = elections.election_times_ms();
+        ended_ms.retain(|ms| ms.is_finite());
+        series.push(Series {
+            label: marked_label(&elections.label, !own_doubts.is_empty()),
+            ended_ms,
+            count: elections.rows.len(),
+            limit_ms: elections.limit_ms(),
+        });
+        doubts.extend(own_doubts);
+    }
+    let caption = "Cumulative distribution for each election timeout.";
+    let plot = cumulative::draw(&heading("elections", "Leader election time"), &series);
     Some(Figure::from_marked_plot(plot, caption, &doubts).with_set_up(set_up(context, &all)))
 }

@@ -12,9 +12,11 @@ use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, listed, span, text_if};
 use crate::number::{Number, sig3};
-use crate::report::document::{Cell, Column, Role, Table, TableId, Text, are_unknown};
+use crate::report::document::{
+    Cell, Column, Role, Table, TableId, Text, are_unknown, explanations,
+};
 use crate::report::sections::finding::{Finding, Qualifiers, after_faults, names};
-use crate::report::wording::cells::{self, estimate};
+use crate::report::wording::cells;
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
 pub(crate) use crate::report::wording::outages::{
     early_leader_ms, is_lower_bound, outage_ms, unrecovered_trials,
@@ -42,21 +44,27 @@ const NO_WRITES_CAPTION: &str = " A workload without writes cannot show an outag
 pub(crate) const UNKNOWN_OUTAGE: &str =
     "No gap was measured before the fault, so the outage is unknown.";
 
-/// Follows the caption if the time until a new leader was measured.
-const NEW_LEADER_CAPTION: &str = " *New leader*: mean time from the fault until a status poll detects a new leader, which may be after \
-    writes have resumed. A trial with several faults counts with its longest such time.";
-
 /// Follows the caption if a replica returned during the run.
 const CATCH_UP_CAPTION: &str = " *Catch-up*: mean time from the end of a fault until its replica has applied what it missed. \
     A trial with several faults counts with its longest such time, and > marks a lower bound.";
 
-/// Follows the caption if writes never resumed in a trial.
-const UNRECOVERED_CAPTION: &str =
-    " In the *unrecovered* trials, the end of the run cut the outage short.";
-
-/// Follows the caption if the timeouts are known.
-const TIMEOUTS_CAPTION: &str = " *Retry timeout*: how long a client waits for a response before it retries. A hung or partitioned leader can \
-    block writes that long, even after a new one is elected.";
+/// Each follows the caption if its column has a value.
+const COLUMN_CAPTIONS: [(&str, &str); 3] = [
+    (
+        "unended",
+        " In the *unrecovered* trials, the end of the run cut the outage short.",
+    ),
+    (
+        "election_timeout_ms",
+        " *Retry timeout*: how long a client waits for a response before it retries. A hung or partitioned leader can \
+         block writes that long, even after a new one is elected.",
+    ),
+    (
+        "new_leader_ms",
+        " *New leader*: mean time from the fault until a status poll detects a new leader, which may be after \
+         writes have resumed. A trial with several faults counts with its longest such time.",
+    ),
+];
 
 const COLUMNS: [Column; 13] = [
     Column::text("workload", "workload"),
@@ -93,6 +101,10 @@ pub(crate) fn is_outage(group: &Group<'_>) -> bool {
 /// Returns the shortest and the longest election timeout, in milliseconds.
 pub(crate) fn election_timeout_ms(row: &RunRow) -> Option<[Number; 2]> {
     Some([row.election_min_ms?, row.election_max_ms?].map(Number::count))
+}
+
+pub(super) fn election_timeout_cell(group: &Group<'_>) -> Cell {
+    election_timeout_ms(group.config()).map_or(Cell::Unknown, |[min, max]| Cell::Interval(min, max))
 }
 
 /// For example `election timeout 300–600 ms`.
@@ -172,14 +184,7 @@ fn fault_name(fault: &EventRow, count: usize) -> String {
 /// Failover times of the configurations with faults.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = with_faults(context).concat();
-    let has_timeouts = groups
-        .iter()
-        .any(|group| election_timeout_ms(group.config()).is_some());
     let has_bounds = groups.iter().any(|group| is_lower_bound(group));
-    let has_unrecovered = groups.iter().any(|group| unrecovered_trials(group) > 0);
-    let has_leaders = groups
-        .iter()
-        .any(|group| mean_of(group, Measurement::NewLeaderMs).is_some());
     let has_trials_without_outage = groups
         .iter()
         .any(|group| group.has_writes() && trials_with_outage(group) < group.included_runs.len());
@@ -188,50 +193,19 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     });
     let lacks_writes = groups.iter().any(|group| !group.has_writes());
     let has_catch_ups = groups.iter().any(|group| group.has(Metric::CatchUp));
-    let caption = [
-        CAPTION,
-        if has_bounds { BOUNDS_CAPTION } else { "" },
-        if has_unrecovered {
-            UNRECOVERED_CAPTION
-        } else {
-            ""
-        },
-        if has_timeouts { TIMEOUTS_CAPTION } else { "" },
-        if has_leaders { NEW_LEADER_CAPTION } else { "" },
-        if has_trials_without_outage {
-            OUTAGES_CAPTION
-        } else {
-            ""
-        },
-        if has_unknown { UNKNOWN_CAPTION } else { "" },
-        if lacks_writes { NO_WRITES_CAPTION } else { "" },
-        if has_catch_ups { CATCH_UP_CAPTION } else { "" },
-    ]
-    .concat();
-    let mut table = context.table(TableId::Failover, &caption, &groups, &COLUMNS);
+    let mut table = context.table(TableId::Failover, "", &groups, &COLUMNS);
     for &group in &groups {
         let trial_outages_ms = trial_outages_ms(group);
-        let [mut mean, interval] = estimate(outage_ms(group));
-        let mut range = cells::range(&trial_outages_ms);
-        if is_lower_bound(group) {
-            mean = Cell::text(format!(">{}", mean.shown()));
-            range = Cell::Unknown;
-        }
+        let [mean, interval] = cells::measurement(&group.measure(ALL, Metric::Outage));
         let unrecovered = unrecovered_trials(group);
         let [catch_up, _] = cells::measurement(&group.measure(ALL, Metric::CatchUp));
-        table.about(&[group]).row(vec![
-            Cell::text(&group.config().workload),
-            cells::system(group),
+        let retry_timeout_ms = group.config().attempt_limit_ms;
+        let values = [
             mean,
             interval,
-            range,
-            election_timeout_ms(group.config()).map_or(Cell::Unknown, |[min_ms, max_ms]| {
-                Cell::Interval(min_ms, max_ms)
-            }),
-            group
-                .config()
-                .attempt_limit_ms
-                .map_or(Cell::Unknown, Cell::count),
+            cells::range(&trial_outages_ms).only_if(!is_lower_bound(group)),
+            election_timeout_cell(group),
+            retry_timeout_ms.map_or(Cell::Unknown, Cell::count),
             cells::trials_of(trial_outages_ms.len(), group),
             Cell::count(unrecovered as u64).only_if(unrecovered > 0),
             Cell::number(mean_of(group, Measurement::NewLeaderMs)),
@@ -240,8 +214,17 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::count(trials_with_outage(group) as u64)
                 .only_if(has_trials_without_outage && !trial_outages_ms.is_empty()),
             catch_up,
-        ]);
+        ];
+        table.group_row(group, values);
     }
+    let caption = CAPTION.to_owned()
+        + &text_if(has_bounds, BOUNDS_CAPTION)
+        + &explanations(&COLUMN_CAPTIONS, &COLUMNS, &table.rows)
+        + &text_if(has_trials_without_outage, OUTAGES_CAPTION)
+        + &text_if(has_unknown, UNKNOWN_CAPTION)
+        + &text_if(lacks_writes, NO_WRITES_CAPTION)
+        + &text_if(has_catch_ups, CATCH_UP_CAPTION);
+    table.prepend_caption(&caption);
     // Outages of 0 ms have no confidence interval, but users' documents may name its column.
     let most_trials = groups.iter().map(|group| group.included_runs.len()).max();
     let keeps_interval = has_trials_without_outage && most_trials >= Some(stats::MIN_TRIALS);
@@ -387,12 +370,9 @@ fn sentences(context: &Context<'_>, sets: &[Vec<&Group<'_>>]) -> Option<String> 
 /// Returns the finding on some configurations with the same faults.
 fn outages(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<Finding> {
     let label = |group: &Group<'_>| text_if(groups.len() > 1, label_among(group, groups));
-    let mut common = load(context, groups[0]);
-    common.retain(|phrase| {
-        groups
-            .iter()
-            .all(|group| load(context, group).contains(phrase))
-    });
+    let loads: Vec<_> = groups.iter().map(|group| load(context, group)).collect();
+    let mut common = loads[0].clone();
+    common.retain(|phrase| loads.iter().all(|load| load.contains(phrase)));
     let mut cluster = distinct(groups.iter().map(|group| cluster(context, group)));
     if cluster.len() > 1 {
         cluster.clear();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use telegraft_formats::results::Percentile;
 use telegraft_formats::workload::units::duration_text;
 
-use super::failover::{self, election_timeout_ms, with_faults};
+use super::failover::{self, election_timeout_cell, with_faults};
 use crate::groups::faults::has_unknown_outage;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
@@ -14,7 +14,7 @@ use crate::input::phases::{Cut, Phase};
 use crate::input::positions::CatchUp;
 use crate::input::run::{P50, P99, Run};
 use crate::lists::{counted, grouped_by, text_if};
-use crate::number::{Number, mean};
+use crate::number::mean;
 use crate::report::document::{
     Cell, Column, ColumnKind, OutputKind, Role, Table, TableId, Text, explanations,
 };
@@ -98,10 +98,10 @@ pub(crate) fn faults_table(context: &Context<'_>) -> Table {
     let mut table = context.table(TableId::Faults, "", &groups, &FAULT_COLUMNS);
     for group in &groups {
         for trials in grouped_by(fault_trials(group), |trial| trial.name.clone()) {
-            table.about(&[group]).row(fault_row(group, &trials));
+            table.group_row(group, fault_cells(group, &trials));
         }
     }
-    table.caption = Text::parse(&faults_caption(&table.rows)).then(table.caption);
+    table.prepend_caption(&faults_caption(&table.rows));
     table
 }
 
@@ -134,29 +134,28 @@ fn fault_trials<'a>(group: &Group<'a>) -> Vec<FaultTrial<'a>> {
     trials
 }
 
-fn fault_row(group: &Group<'_>, trials: &[FaultTrial<'_>]) -> Vec<Cell> {
+fn fault_cells(group: &Group<'_>, trials: &[FaultTrial<'_>]) -> Vec<Cell> {
     let outages_ms = in_all(trials, |trial| Some(trial.outage?.ms));
-    let is_bound = trials
-        .iter()
-        .any(|trial| trial.outage.is_some_and(|outage| outage.is_lower_bound));
-    let is_behind = trials
-        .iter()
-        .any(|trial| trial.catch_up.is_some_and(|catch_up| catch_up.is_unended));
+    let mut outages = trials.iter().filter_map(|trial| trial.outage);
+    let is_bound = outages.any(|outage| outage.is_lower_bound);
+    let mut catch_ups = trials.iter().filter_map(|trial| trial.catch_up);
+    let is_behind = catch_ups.any(|catch_up| catch_up.is_unended);
     let per_trial: Vec<(f64, f64)> = outages_ms.iter().map(|ms| (*ms, 1.0)).collect();
     let [_, interval] = cells::estimate(stats::rate(&per_trial));
+    let [outage, range] = cells::mean_and_range(&outages_ms, is_bound);
+    let mean = |time_ms: fn(&FaultTrial<'_>) -> Option<f64>, is_bound| {
+        let [mean, _] = cells::mean_and_range(&in_all(trials, time_ms), is_bound);
+        mean
+    };
     vec![
-        Cell::text(&group.config().workload),
-        cells::system(group),
         Cell::text(&trials[0].name),
-        mean_cell(&outages_ms, is_bound),
+        outage,
         interval.only_if(!is_bound),
-        cells::range(&outages_ms).only_if(!is_bound),
-        mean_cell(&in_all(trials, |trial| trial.fault.gap_ms), is_bound)
-            .only_if(group.has_writes()),
-        mean_cell(&in_all(trials, |trial| trial.fault.new_leader_ms), false),
-        mean_cell(&in_all(trials, |trial| Some(trial.catch_up?.ms)), is_behind),
-        election_timeout_ms(group.config())
-            .map_or(Cell::Unknown, |[min, max]| Cell::Interval(min, max)),
+        range,
+        mean(|trial| trial.fault.gap_ms, is_bound).only_if(group.has_writes()),
+        mean(|trial| trial.fault.new_leader_ms, false),
+        mean(|trial| Some(trial.catch_up?.ms), is_behind),
+        election_timeout_cell(group),
         cells::trials_of(trials.len(), group),
     ]
 }
@@ -166,15 +165,6 @@ fn fault_row(group: &Group<'_>, trials: &[FaultTrial<'_>]) -> Vec<Cell> {
 pub(super) fn in_all<T, V>(trials: &[T], value: impl Fn(&T) -> Option<V>) -> Vec<V> {
     let values: Option<Vec<V>> = trials.iter().map(value).collect();
     values.unwrap_or_default()
-}
-
-pub(super) fn mean_cell(values: &[f64], is_lower_bound: bool) -> Cell {
-    match mean(values) {
-        Some(mean) if is_lower_bound => {
-            Cell::text(format!(">{}", Number::sig3(mean).rounded_down()))
-        }
-        mean => Cell::number(mean),
-    }
 }
 
 /// For example `pause leader at 2s for 500ms`. ⚠ It is a key in users' documents.
@@ -197,7 +187,7 @@ pub(crate) fn phases_table(context: &Context<'_>) -> Table {
     for &group in &groups {
         let phases = group.included_runs.iter().flat_map(|run| &run.phases);
         for trials in grouped_by(phases, |phase| phase.planned_start_ms) {
-            table.about(&[group]).row(phase_row(group, &trials));
+            table.group_row(group, phase_cells(group, &trials));
         }
     }
     // An open loop works off its backlog, so its throughput alone hides even a long outage.
@@ -212,15 +202,13 @@ pub(crate) fn phases_table(context: &Context<'_>) -> Table {
     table
 }
 
-fn phase_row(group: &Group<'_>, trials: &[&Phase]) -> Vec<Cell> {
+fn phase_cells(group: &Group<'_>, trials: &[&Phase]) -> Vec<Cell> {
     let length_s = |phase: &&Phase| (phase.span_ms.end - phase.span_ms.start) as f64 / 1e3;
     let lengths_s: Vec<f64> = trials.iter().map(length_s).collect();
     let completed: Vec<(f64, f64)> = trials.iter().filter_map(|phase| phase.completed).collect();
     let [throughput, interval] = cells::estimate(stats::rate(&completed));
     let responses = Responses::together(in_all(trials, |phase| phase.responses.as_ref()));
     vec![
-        Cell::text(&group.config().workload),
-        cells::system(group),
         Cell::text(phase_name(trials[0])),
         Cell::number(mean(&lengths_s)),
         throughput,

@@ -7,7 +7,7 @@ use telegraft_formats::results::searches;
 use telegraft_formats::results::{LatencyUs, Percentile, ProbeRow};
 use telegraft_formats::workload::Slo;
 
-use super::capacity::{Capacities, rate_doubts};
+use super::capacity::named_capacities;
 use crate::groups::group::pooled;
 use crate::groups::metric::Metric;
 use crate::groups::search::Capacity;
@@ -32,8 +32,12 @@ const COLUMNS: [Column; 3] = [
     Column::number("achieved_per_s", "achieved", "ops/s"),
 ];
 
-/// The percentiles in the row of a probe, in thousandths.
-const RECORDED: [u64; 3] = [P50, P99, P999];
+/// The percentiles in the row of a probe.
+const RECORDED: [Percentile; 3] = [
+    Percentile::per_mille(P50),
+    Percentile::per_mille(P99),
+    Percentile::per_mille(P999),
+];
 
 /// Returns a percentile from the row of a probe, or else from its run.
 fn latency(
@@ -42,16 +46,11 @@ fn latency(
     op: &Op,
     percentile: Percentile,
 ) -> LatencyUs {
-    if op == ALL {
-        for (per_mille, recorded) in [
-            (P50, probe.p50_us),
-            (P99, probe.p99_us),
-            (P999, probe.p999_us),
-        ] {
-            if percentile == Percentile::per_mille(per_mille) {
-                return recorded;
-            }
-        }
+    let recorded = [probe.p50_us, probe.p99_us, probe.p999_us];
+    if op == ALL
+        && let Some(at) = RECORDED.iter().position(|known| *known == percentile)
+    {
+        return recorded[at];
     }
     match pooled(capacity.run(probe).as_slice(), op, "") {
         Some(latencies) => latencies.at(percentile),
@@ -122,9 +121,7 @@ fn deciding_limit(capacity: &Capacity<'_>) -> Option<LatencyLimit> {
 
 /// Plots the probes of each directory.
 pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
-    let capacities = Capacities::new(context);
-    capacities
-        .configurations
+    named_capacities(context)
         .iter()
         .enumerate()
         .map(|(nth, (name, capacity))| figure(context, nth, name, capacity))
@@ -149,7 +146,7 @@ fn figure(context: &Context<'_>, nth: usize, name: &str, capacity: &Capacity<'_>
     let highest_passing_per_s = capacity.rate_per_s().filter(|rate| *rate > 0.0);
     let mut all_doubts = Vec::new();
     if highest_passing_per_s.is_some() {
-        all_doubts = rate_doubts("the highest rate", capacity);
+        all_doubts = cells::doubts_on("the highest rate", capacity.distortions());
     }
     let probes = search::Probes {
         measure: format!("{} of {operations}", percentile.name()),
@@ -180,7 +177,7 @@ fn figure(context: &Context<'_>, nth: usize, name: &str, capacity: &Capacity<'_>
 /// All probes, by rate.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = context.select(|group| context.source(group).is_search());
-    let mut percentiles = BTreeSet::from(RECORDED.map(Percentile::per_mille));
+    let mut percentiles = BTreeSet::from(RECORDED);
     percentiles.extend(&context.data.percentiles);
     let workloads = groups.iter().filter_map(|group| context.workload(group));
     let slos = workloads.flat_map(|workload| workload.slo.values());
@@ -188,12 +185,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         slos.flat_map(Slo::limits)
             .map(|(percentile, _)| Percentile::from(percentile)),
     );
-    let mut columns = COLUMNS.to_vec();
-    columns.extend(
-        percentiles
-            .iter()
-            .map(|percentile| Column::percentile("", *percentile)),
-    );
+    let percentiles: Vec<Percentile> = percentiles.into_iter().collect();
+    let mut columns = [COLUMNS.to_vec(), cells::percentile_columns(&percentiles)].concat();
     columns.push(Column::text("configuration", "configuration"));
     columns.push(Column::text("search", "estimate"));
     columns.push(Column::text("meets_slo", "meets SLO"));
@@ -202,7 +195,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     table
         .notes
         .extend(search_note(context, &groups).map(Text::plain));
-    for (name, capacity) in Capacities::new(context).configurations {
+    for (name, capacity) in named_capacities(context) {
         let estimates = searches::split(&capacity.source.probes);
         let mut probes: Vec<(usize, &ProbeRow)> = Vec::new();
         for (number, estimate) in (1..).zip(&estimates) {

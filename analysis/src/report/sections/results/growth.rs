@@ -149,29 +149,24 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups: Vec<&Group<'_>> = shown.iter().collect();
     let mut table = context.table(TableId::Growth, CAPTION, &groups, &columns());
     for ((group, run), trial) in all.into_iter().zip(groups) {
-        let without_task = measure_phase(run, None);
         for task in [None].into_iter().chain(Task::iter().map(Some)) {
             let Some(result) = measure_phase(run, task) else {
                 continue;
             };
-            let baseline = if task.is_some() && !has_outage(run) {
-                without_task
-            } else {
-                None
-            };
-            let shown = durations::shown(task, trial);
-            table.showing(shown).row(vec![
-                Cell::text(&group.config().workload),
-                cells::system(group),
+            let [p50_ratio, p99_ratio] =
+                task.and_then(|task| ratios(run, task)).unwrap_or_default();
+            let values = [
                 Cell::text(task.map_or("no additional work".to_owned(), |task| task.to_string())),
                 result.entries.map_or(Cell::Unknown, Cell::count),
                 Cell::number(result.duration_s),
                 latency_cell(result.p50_ms),
                 latency_cell(result.p99_ms),
-                Cell::number(baseline.and_then(|baseline| ratio(result.p99_ms, baseline.p99_ms))),
-                Cell::number(baseline.and_then(|baseline| ratio(result.p50_ms, baseline.p50_ms))),
+                Cell::number(p99_ratio),
+                Cell::number(p50_ratio),
                 latency_cell(Some(result.worst_p99_ms)),
-            ]);
+            ];
+            let shown = durations::shown(task, trial);
+            table.showing(shown).row(cells::row(group, values));
         }
         if has_unfinished_join(run) {
             table.notes.push(Text::plain(format!(
@@ -195,15 +190,19 @@ fn has_outage(run: &Run) -> bool {
     run.lost_leader() || run.outage().is_some_and(|outage| outage.ms > 0.0)
 }
 
-/// Returns the median per-second p99 during a task, relative to that without any task.
-fn p99_ratio(run: &Run, task: Task) -> Option<f64> {
+/// Returns the median per-second p50 and p99 during a task, relative to those without any task.
+fn ratios(run: &Run, task: Task) -> Option<[Option<f64>; 2]> {
     if has_outage(run) {
         return None;
     }
-    ratio(
-        measure_phase(run, Some(task))?.p99_ms,
-        measure_phase(run, None)?.p99_ms,
-    )
+    let during = measure_phase(run, Some(task))?;
+    let baseline = measure_phase(run, None)?;
+    let p50_ratio = ratio(during.p50_ms, baseline.p50_ms);
+    Some([p50_ratio, ratio(during.p99_ms, baseline.p99_ms)])
+}
+
+fn p99_ratio(run: &Run, task: Task) -> Option<f64> {
+    ratios(run, task).and_then(|[_, p99_ratio]| p99_ratio)
 }
 
 /// Names the longest join, its highest cost and the longest restart, over all included trials. None
@@ -228,8 +227,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 /// Describes each configuration in a few sentences.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let sentences = runs_with_new_replicas(context).into_iter().filter_map(|(group, run)| {
-        let without_task = measure_phase(run, None)?;
-        let entries = without_task.entries?;
+        let entries = measure_phase(run, None)?.entries?;
         let mut text = format!(
             "{}, starting with {} entries in the log of {}",
             group.config().workload,
@@ -256,10 +254,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             return Some(Text::plain(text + ". The run also had a write outage, which may affect the latencies."));
         }
         for task in [Task::Checkpoint, Task::Join, Task::Replace] {
-            if let Some(result) = measure_phase(run, Some(task))
-                && let Some(p50_ratio) = ratio(result.p50_ms, without_task.p50_ms)
-                && let Some(p99_ratio) = ratio(result.p99_ms, without_task.p99_ms)
-            {
+            if let Some([Some(p50_ratio), Some(p99_ratio)]) = ratios(run, task) {
                 text += &format!(
                     ". While {task}, the median per-second p50 of sends is {} times its baseline, and the p99 {} times",
                     sig3(p50_ratio),

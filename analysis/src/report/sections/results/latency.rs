@@ -52,9 +52,9 @@ const ID_COLUMNS: [Column; 3] = [
 pub(crate) fn response(context: &Context<'_>) -> Table {
     let groups = context.all();
     let mut table = percentile_table(context, TableId::Latency, RESPONSE_CAPTION, &groups, "");
-    if let Some(note) = generator_delay(&groups) {
-        table.notes.push(Text::plain(note));
-    }
+    table
+        .notes
+        .extend(generator_delay(&groups).map(Text::plain));
     table
 }
 
@@ -82,11 +82,7 @@ fn percentile_table(
     shown.push(1000.into());
     shown.dedup();
     let mut columns = ID_COLUMNS.to_vec();
-    columns.extend(
-        shown
-            .iter()
-            .map(|percentile| Column::percentile("", *percentile)),
-    );
+    columns.extend(cells::percentile_columns(&shown));
     columns.push(Column::number("count", "count", ""));
     let mut table = context.table(id, caption, groups, &columns);
     let mut lacks_histograms = false;
@@ -113,9 +109,9 @@ fn percentile_table(
             table.about(&[group]).row(cells);
         }
     }
-    table
-        .notes
-        .extend(cells::missing_histograms_note(lacks_histograms));
+    if lacks_histograms {
+        table.notes.push(Text::warning(cells::MISSING_HISTOGRAMS));
+    }
     table
 }
 
@@ -166,40 +162,26 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
     }
     let open = context.select(Group::is_open);
     let mut table = context.table(TableId::OpenLoop, OPEN_CAPTION, &open, &columns);
-    let mut lacks_histograms = false;
     for group in open {
         let operations = group.operations();
         for op in &operations {
             // The offered rate is that of all operations together.
-            let offered = if *op == ALL || operations.len() == 1 {
-                offered_rate(group.config())
-            } else {
-                None
-            };
-            let response = group.latencies(op, "");
-            let service = group.latencies(op, SERVICE_SUFFIX);
-            for latencies in [&response, &service].into_iter().flatten() {
-                lacks_histograms |= latencies.left_out > 0;
-            }
-            let mut values = vec![
-                offered.map_or(Cell::Unknown, Cell::Number),
-                Cell::number(group.ok_per_s(op)),
-            ];
+            let is_total = *op == ALL || operations.len() == 1;
+            let offered = offered_rate(group.config()).map_or(Cell::Unknown, Cell::Number);
+            let mut row = cells::names(group, op);
+            row.extend([offered.only_if(is_total), Cell::number(group.ok_per_s(op))]);
             for percentile in &shown {
-                values.extend(
-                    [&response, &service]
-                        .map(|latencies| cells::pooled(latencies.as_deref(), *percentile)),
-                );
+                for suffix in ["", SERVICE_SUFFIX] {
+                    row.push(cells::pooled(
+                        group.latencies(op, suffix).as_deref(),
+                        *percentile,
+                    ));
+                }
             }
-            table
-                .about(&[group])
-                .row([cells::names(group, op), values].concat());
+            table.about(&[group]).row(row);
         }
     }
-    table
-        .notes
-        .extend(cells::missing_histograms_note(lacks_histograms));
-    table
+    table.explain_marked_percentiles()
 }
 
 /// Counts the open loops whose schedule lag was a large part of the p99. Their response times
@@ -235,13 +217,19 @@ pub(crate) fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
 
 /// Returns the configuration that the answer is about.
 pub(crate) fn main_group<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
-    let groups = keep_first_directory(context.main_groups(), |group| group.directory());
-    // Prefer an open loop without faults. Its rate does not fall when the cluster is slow, so its
-    // latencies are more meaningful.
-    let open = fault_free(groups.clone())
-        .into_iter()
-        .find(|group| group.is_open());
-    open.or(groups.first().copied())
+    open_loops_or_first(context.main_groups()).first().copied()
+}
+
+/// Returns the open loops without faults of the first directory, or else its first group. An open
+/// loop's rate does not fall when the cluster is slow, so its latencies are more meaningful.
+pub(crate) fn open_loops_or_first<'c, 'a>(groups: Vec<&'c Group<'a>>) -> Vec<&'c Group<'a>> {
+    let groups = keep_first_directory(groups, |group| group.directory());
+    let mut open = fault_free(groups.clone());
+    open.retain(|group| group.is_open());
+    if open.is_empty() {
+        open.extend(groups.first());
+    }
+    open
 }
 
 /// Gives the latency of the main configuration, or the delivery latency if that was measured.
@@ -359,12 +347,9 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
     let op = main_op(group);
     let load = if group.is_open() {
         let rate = group.ok_per_s(op)?;
-        if let Some(offered) = missed_rate(group) {
-            let [rate, offered] = [rate, offered].map(sig3);
-            format!("{label} at {rate} of the scheduled {offered}{PER_SECOND}")
-        } else {
-            format!("{label} at {}{PER_SECOND}", sig3(rate))
-        }
+        let scheduled = missed_rate(group).map(|rate| format!(" of the scheduled {}", sig3(rate)));
+        let scheduled = scheduled.unwrap_or_default();
+        format!("{label} at {}{scheduled}{PER_SECOND}", sig3(rate))
     } else {
         format!("{label} with {}", Setting::Clients.phrase(group.config()))
     };

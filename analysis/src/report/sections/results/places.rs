@@ -162,11 +162,8 @@ fn medians(rows: &[&Row<'_, '_>], text: impl Fn(&Row<'_, '_>) -> String) -> Stri
 
 /// Returns a remark in parentheses if one of the rows has too few trials for a confidence interval.
 fn trials_clause(rows: &[&Row<'_, '_>]) -> String {
-    let fewest = rows.iter().map(|row| row.group.included_runs.len()).min();
-    match fewest.and_then(phrases::few_trials) {
-        Some(trials) => format!(" ({trials}, too few for a CI)"),
-        None => String::new(),
-    }
+    let trials = rows.iter().map(|row| row.group.included_runs.len());
+    phrases::too_few_for_interval(trials).map_or(String::new(), |remark| format!(" ({remark})"))
 }
 
 /// Describes the cost of a distant or slow minority. The compared rows have the same lower bound,
@@ -422,11 +419,7 @@ pub(crate) fn table_with(context: &Context<'_>, spell_site: fn(&str) -> String) 
             Cell::number(Some(row.lower_bound_ms)),
             Cell::number(Some(row.p50_ms)),
             Cell::number(Some(row.p50_ms - row.lower_bound_ms)),
-            Cell::number(if row.kind == Kind::Send {
-                Some(to_ms(row.slowest))
-            } else {
-                None
-            }),
+            Cell::number(Some(to_ms(row.slowest))).only_if(row.kind == Kind::Send),
         ]);
     }
     table.columns[1].labels = labels;

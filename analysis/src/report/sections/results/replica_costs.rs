@@ -55,7 +55,8 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
         );
         rows = distinct(rows);
     }
-    let sizes = column_sizes(&rows);
+    let all = rows.concat();
+    let sizes: BTreeSet<usize> = all.iter().map(|group| group.config().replicas).collect();
     let mut columns = vec![Column::text("workload", "workload")];
     for size in &sizes {
         columns.push(Column::owned_text(
@@ -63,8 +64,8 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
             pluralize(*size, "replica"),
         ));
     }
-    let mut table = context.table(TableId::ReplicaCosts, CAPTION, &rows.concat(), &columns);
-    table.notes.extend(lost_quorum_note(&rows.concat()));
+    let mut table = context.table(TableId::ReplicaCosts, CAPTION, &all, &columns);
+    table.notes.extend(lost_quorum_note(&all));
     table.notes.extend(cpu_limit_explanation(&rows));
     let mut method_notes = String::new();
     let mut spans_directories = false;
@@ -134,19 +135,18 @@ fn cpu_limit_explanation(rows: &[Vec<&Group<'_>>]) -> Option<Text> {
     (rows.len() > 1).then(|| Text::plain(text))
 }
 
-/// Returns the cluster sizes in ascending order.
-fn column_sizes(rows: &[Vec<&Group<'_>>]) -> BTreeSet<usize> {
-    let groups = rows.iter().flatten();
-    groups.map(|group| group.config().replicas).collect()
-}
-
 /// For example `−35 % (−40 to −30)`.
-pub(crate) fn change(comparison: Difference) -> String {
+fn change(comparison: Difference) -> String {
     let interval = comparison.ratio.interval.map_or(String::new(), |ends| {
         let [low, high] = [ends.low, ends.high].map(signed_percent);
         format!(" ({low} to {high})")
     });
     format!("{} %{interval}", signed_percent(comparison.ratio.value))
+}
+
+/// Returns a [`change`] for a table that only readers get.
+pub(crate) fn change_text(comparison: Option<Difference>) -> Cell {
+    comparison.map(change).map_or(Cell::Unknown, Cell::Text)
 }
 
 /// Names the workload, and what else tells the row from those of the main table.

@@ -13,7 +13,6 @@ use crate::groups::neighbours::Neighbours;
 use crate::groups::pairing::difference;
 use crate::groups::settings::Aspect;
 use crate::input::op::Op;
-use crate::input::run::{P50, P99};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, estimate};
 use crate::report::wording::context::{Context, by_workload, kind_of_trials};
@@ -152,34 +151,29 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
     ];
     let groups = with_read_modes(context);
     let mut table = context.table(TableId::ReadModes, READ_CAPTION, &groups, &columns);
-    let mut lacks_histograms = false;
+
     for group in groups {
         let row = group.config();
         let reads = [Kind::Read, Kind::Inbox].map(Operation::Kind);
         let is_read = |op: &&Op| reads.iter().any(|read| **op == *read);
         for op in group.operations().into_iter().filter(is_read) {
             let [rate, interval] = estimate(group.throughput(op));
-            let pooled = group.latencies(op, "");
-            lacks_histograms |= pooled.as_ref().is_some_and(|pooled| pooled.left_out > 0);
-            let percentile = |per_mille| cells::pooled(pooled.as_deref(), per_mille);
-            table.about(&[group]).row(vec![
-                Cell::text(&row.workload),
-                Cell::text(op),
-                cells::system(group),
+            let [p50, p99] = cells::p50_and_p99(group, op);
+            let values = vec![
                 Cell::text(&row.consistency),
                 Cell::text(&row.targets),
                 rate,
                 interval,
-                percentile(P50),
-                percentile(P99),
+                p50,
+                p99,
                 cells::trials(group),
-            ]);
+            ];
+            table
+                .about(&[group])
+                .row([cells::names(group, op), values].concat());
         }
     }
-    table
-        .notes
-        .extend(cells::missing_histograms_note(lacks_histograms));
-    table.without_empty_columns()
+    table.explain_marked_percentiles().without_empty_columns()
 }
 
 /// Returns the configuration that equals `synced`, but has fsync off.
@@ -198,27 +192,19 @@ pub(crate) fn twin_without_fsync<'c, 'a>(
 
 /// Compares throughput with and without fsync.
 pub(crate) fn fsync_cost_finding(context: &Context<'_>) -> Option<String> {
-    context
-        .main_closed_loops()
-        .into_iter()
-        .find_map(|baseline| {
-            let not_synced = twin_without_fsync(context, baseline)?;
-            let comparison = difference(
-                not_synced,
-                baseline,
-                phrases::main_op(baseline),
-                Metric::OkPerS,
-            )?;
-            let text = format!(
-                "Without fsync, throughput is {}",
-                phrases::lower_or_higher(comparison, phrases::PER_SECOND, "")
-            );
-            let mut common = vec![
-                baseline.config().workload.clone(),
-                phrases::replicas(context, baseline),
-            ];
-            let unshared = comparison.unshared_setting();
-            common.extend(phrases::load(context, baseline, unshared.as_slice()));
-            Some(phrases::ended_comparison(&text, &common, &[comparison]))
-        })
+    let mut closed_loops = context.main_closed_loops().into_iter();
+    let (baseline, comparison) = closed_loops.find_map(|baseline| {
+        let not_synced = twin_without_fsync(context, baseline)?;
+        let op = phrases::main_op(baseline);
+        Some((
+            baseline,
+            difference(not_synced, baseline, op, Metric::OkPerS)?,
+        ))
+    })?;
+    let effect = phrases::lower_or_higher(comparison, phrases::PER_SECOND, "");
+    let text = format!("Without fsync, throughput is {effect}");
+    let unshared = comparison.unshared_setting();
+    let load = phrases::cluster_and_load(context, baseline, unshared.as_slice());
+    let common = [baseline.config().workload.clone(), load];
+    Some(phrases::ended_comparison(&text, &common, &[comparison]))
 }

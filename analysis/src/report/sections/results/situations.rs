@@ -72,11 +72,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 /// without situations.
 pub(crate) fn verdict(context: &Context<'_>) -> Option<ConsistencyVerdict> {
     let situations = &context.data.situations;
-    let mut outcomes: Vec<_> = situations
-        .iter()
-        .map(|situation| situation.outcome)
-        .collect();
-    outcomes.sort();
+
     let mut results = grouped_by(situations, |situation| situation.result());
     results.sort_by_key(|same_result| (same_result[0].outcome, same_result[0].result()));
     let counts = results
@@ -89,7 +85,8 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<ConsistencyVerdict> {
         "Selected situations (scripted fault scenarios): {}.",
         counts.collect::<Vec<_>>().join(", ")
     );
-    Some(if *outcomes.first()? == SituationOutcome::Violated {
+    let worst = results.first()?[0].outcome;
+    Some(if worst == SituationOutcome::Violated {
         let violated = situations
             .iter()
             .filter(|situation| situation.outcome == SituationOutcome::Violated);
@@ -104,7 +101,9 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<ConsistencyVerdict> {
         let text = format!("the cluster violated a guarantee in {names}. {counts}");
         ConsistencyVerdict::labelled(Some(false), "Violated:", &text)
     } else if situations.iter().any(needs_attention)
-        || !outcomes.contains(&SituationOutcome::Passed)
+        || situations
+            .iter()
+            .all(|one| one.outcome != SituationOutcome::Passed)
     {
         ConsistencyVerdict::labelled(None, "Inconclusive.", &counts)
     } else {

@@ -19,16 +19,10 @@ const MAX_NAMED_IN_PAPER: usize = 3;
 /// The verdict on a configuration whose workload has SLOs.
 struct SloVerdict<'c, 'a> {
     group: &'c Group<'a>,
-    basis: Basis,
+    /// What it was judged on, as a phrase that can follow "missed an SLO".
+    basis: String,
     /// The SLOs that it missed.
     misses: Vec<String>,
-}
-
-/// What a configuration was judged on.
-#[derive(Clone, Copy)]
-enum Basis {
-    Pooled { trials: usize },
-    SingleTrials { missed: usize, trials: usize },
 }
 
 impl SloVerdict<'_, '_> {
@@ -37,7 +31,7 @@ impl SloVerdict<'_, '_> {
             "{}: {} missed an SLO {}: {}.",
             self.group.config().workload,
             self.group.system(),
-            self.basis.phrase(),
+            self.basis,
             self.misses.join("; ")
         )
     }
@@ -52,20 +46,9 @@ impl SloVerdict<'_, '_> {
         format!(
             "The workload {} missed an SLO {}: {}.",
             workload_and_load(context, self.group),
-            self.basis.phrase(),
+            self.basis,
             misses.join("; ")
         )
-    }
-}
-
-impl Basis {
-    fn phrase(self) -> String {
-        match self {
-            Basis::Pooled { trials } => format!("with its {trials} trials pooled"),
-            Basis::SingleTrials { missed, trials } => {
-                format!("in {}", some_of(missed, trials, "trial"))
-            }
-        }
     }
 }
 
@@ -107,11 +90,11 @@ fn judge<'c, 'a>(context: &Context<'_>, group: &'c Group<'a>) -> Option<SloVerdi
     }
     let trials = runs.len();
     let basis = if pooled_misses.is_some() {
-        Basis::Pooled { trials }
+        format!("with its {trials} trials pooled")
     } else {
         let has_miss = |run: &&&Run| run.rows.iter().any(|row| row.slo.misses().is_some());
         let missed = runs.iter().filter(has_miss).count();
-        Basis::SingleTrials { missed, trials }
+        format!("in {}", some_of(missed, trials, "trial"))
     };
     Some(SloVerdict {
         group,

@@ -78,13 +78,6 @@ pub(crate) fn ratio_to_ceiling(
     difference(group, ceiling(group, &context.groups)?, op, Metric::OkPerS)
 }
 
-/// Returns the two values behind a share of the ceiling, if the tables do not show them:
-/// ` (9,600 vs 20,000 in 5 paired trials)`.
-pub(crate) fn ratio_basis(share: Difference) -> String {
-    let figures = format!(" ({})", cells::describe_ratio_operands(share));
-    text_if(share.differs_from_rows, figures)
-}
-
 /// Returns the main closed loops that differ from the first one only in their workloads.
 fn comparable_closed_loops<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let key = |group: &Group<'_>| {
@@ -119,10 +112,10 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     );
     Some(
         match transports::websocket_twin(context, first).and_then(rate) {
-            None => ended_with_load(context, &text, first, &[]),
+            None => ended_with_load(context, &text, first),
             Some(rate) => format!(
                 "{} Over WebSocket, the same number of clients reaches {rate}{PER_SECOND} ({}).",
-                ended_with_load(context, &format!("over HTTP, {text}"), first, &[]),
+                ended_with_load(context, &format!("over HTTP, {text}"), first),
                 name(0)
             ),
         },
@@ -139,7 +132,7 @@ pub(crate) fn websocket_answer(context: &Context<'_>) -> Option<String> {
         rounded(twin.throughput(main_op(twin))?),
         main.config().workload
     );
-    Some(ended_with_load(context, &text, main, &[]))
+    Some(ended_with_load(context, &text, main))
 }
 
 /// Compares the workload that has the fewest sends with the similar one that has the most.
@@ -159,10 +152,12 @@ pub(crate) fn by_workload(context: &Context<'_>) -> Option<String> {
         "With {read_mix} instead of {send_mix}, throughput is {}",
         phrases::lower_or_higher(comparison, PER_SECOND, "")
     );
-    let mut load = phrases::load(context, reads, &[]);
-    load.insert(0, phrases::replicas(context, reads));
+    let load = phrases::cluster_and_load(context, reads, &[]);
     // The workloads may differ in more than their mix.
     let names = [reads, sends].map(|group| group.config().workload.as_str());
-    load.insert(0, names.join(" vs "));
-    Some(ended_comparison(&text, &load, &[comparison]))
+    Some(ended_comparison(
+        &text,
+        &[names.join(" vs "), load],
+        &[comparison],
+    ))
 }

@@ -30,13 +30,8 @@ const COLUMNS: [Column; 7] = [
 
 /// Returns the mean times of a group's valid trials.
 pub(crate) fn means(group: &Group<'_>) -> StageMeans {
-    let label = format!(
-        "{}, {}",
-        group.config().workload,
-        group.system_for_readers()
-    );
     StageMeans {
-        label: marked_label(&label, group.is_distorted()),
+        label: marked_label(&cells::subject(group), group.is_distorted()),
         queue_ms: mean_ms(&group.included_runs, "queue"),
         log_write_ms: mean_ms(&group.included_runs, "log_write"),
         commit_ms: mean_ms(&group.included_runs, "commit"),
@@ -126,16 +121,15 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let has_ranges = groups.iter().any(|group| group.included_runs.len() > 1);
     for group in groups {
         let means = means(group);
-        let p99 = group.per_trial(commit_p99_ms);
-        table.about(&[group]).row(vec![
-            Cell::text(&group.config().workload),
-            cells::system(group),
-            Cell::number(means.queue_ms),
-            Cell::number(means.commit_ms),
-            Cell::number(means.log_write_ms),
-            Cell::number(means.apply_ms),
-            cells::range(&p99),
-        ]);
+        let times_ms = [
+            means.queue_ms,
+            means.commit_ms,
+            means.log_write_ms,
+            means.apply_ms,
+        ];
+        let mut values = times_ms.map(Cell::number).to_vec();
+        values.push(cells::range(&group.per_trial(commit_p99_ms)));
+        table.group_row(group, values);
     }
     // The files keep the other columns, because users' documents may name them.
     table.without_columns(|column, _| column.key == "commit_p99_ms" && !has_ranges)

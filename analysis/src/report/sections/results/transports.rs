@@ -2,10 +2,9 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::speed::{ratio_basis, ratio_to_ceiling};
+use super::speed::ratio_to_ceiling;
 use crate::groups::differences::differ_only_in_settings;
 use crate::groups::group::{Group, ceiling};
-use crate::input::run::{P50, P99};
 use crate::lists::{listed, text_if};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, estimate, percent_of_ceiling, rounded};
@@ -71,9 +70,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let [ceiling_rate, _] = estimate(null.and_then(|null| null.throughput(op)));
         let ceiling_doubts = cells::doubts(null.as_slice());
         let share = ratio_to_ceiling(group, op, context);
-        let pooled = group.latencies(op, "");
+        let [p50, p99] = cells::p50_and_p99(group, op);
         table.about(&[group]).row(vec![
-            Cell::text(&row.workload).with_doubts(cells::doubts(&[group])),
+            cells::workload(group),
             Cell::text(Setting::Transport.amount(row)),
             Cell::text(row.replicas.to_string()),
             rate,
@@ -82,8 +81,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             share.map_or(Cell::Unknown, |share| {
                 Cell::Number(percent_of_ceiling(share.ratio)).with_doubts(ceiling_doubts)
             }),
-            cells::pooled(pooled.as_deref(), P50),
-            cells::pooled(pooled.as_deref(), P99),
+            p50,
+            p99,
             cells::ratio_basis(share),
         ]);
     }
@@ -101,16 +100,12 @@ pub(crate) fn ceilings(context: &Context<'_>) -> Vec<String> {
             let rate = rounded(ceiling(group, &context.groups)?.throughput(op)?);
             let unit = text_if(rates.is_empty(), phrases::PER_SECOND);
             let clients = Setting::Clients.phrase(group.config());
-            rates.push(format!(
-                "{rate}{unit} ({}, {clients})",
-                group.config().workload
-            ));
+            let workload = &group.config().workload;
+            rates.push(format!("{rate}{unit} ({workload}, {clients})"));
             let share = ratio_to_ceiling(group, op, context)?;
-            shares.push(format!(
-                "{} %{}",
-                percent_of_ceiling(share.ratio),
-                ratio_basis(share)
-            ));
+            let percent = percent_of_ceiling(share.ratio);
+            let operands = format!(" ({})", cells::describe_ratio_operands(share));
+            shares.push(format!("{percent} %") + &text_if(share.differs_from_rows, operands));
         }
         Some(phrases::capitalized(&format!(
             "{}, the ceiling is {}, and the cluster reaches {} of it.",

@@ -22,7 +22,7 @@ use crate::report::wording::cells::{self, estimate_in_plot, heading};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, excluded_runs_note};
 use crate::report::wording::description::Scope;
 use crate::report::wording::notes;
-use crate::report::wording::phrases::{self, PER_SECOND, main_op};
+use crate::report::wording::phrases::{self, main_op};
 use crate::report::wording::{caveats, trials};
 use crate::stats;
 
@@ -122,7 +122,7 @@ impl Pair<'_, '_> {
             let effect = phrases::latency(comparison);
             format!("from {before} to {after}, median latency is {effect}")
         } else {
-            let effect = phrases::throughput(comparison, PER_SECOND, Some(before));
+            let effect = phrases::throughput(comparison, before);
             format!("{after} handles {effect}")
         };
         if comparison.is_significant()

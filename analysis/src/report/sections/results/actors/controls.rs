@@ -33,39 +33,24 @@ const CONTRADICTED: &str = "hypothesis is contradicted";
 struct NamedMetric {
     name: &'static str,
     measure: RunMetric,
-    unit: &'static str,
 }
 
-const THROUGHPUT: NamedMetric = NamedMetric {
-    name: "throughput",
-    measure: RunMetric::Throughput,
-    unit: "ops/s",
-};
-const P99_LATENCY: NamedMetric = NamedMetric {
-    name: "p99 latency",
-    measure: RunMetric::P99,
-    unit: "ms",
-};
-const HEARTBEAT_DELAY: NamedMetric = NamedMetric {
-    name: "heartbeat delay",
-    measure: HEARTBEAT,
-    unit: "ms",
-};
-const COMMIT_TIME: NamedMetric = NamedMetric {
-    name: "the mean time from proposal to commit",
-    measure: COMMIT,
-    unit: "ms",
-};
-const MAILBOX_WAIT: NamedMetric = NamedMetric {
-    name: "a send's mean wait in the mailbox",
-    measure: RunMetric::Stages(&["queue"]),
-    unit: "ms",
-};
-const WAIT_AND_COMMIT: NamedMetric = NamedMetric {
-    name: "that wait plus the time to commit",
-    measure: RunMetric::Stages(&["queue", "commit"]),
-    unit: "ms",
-};
+const fn named(name: &'static str, measure: RunMetric) -> NamedMetric {
+    NamedMetric { name, measure }
+}
+
+const THROUGHPUT: NamedMetric = named("throughput", RunMetric::Throughput);
+const P99_LATENCY: NamedMetric = named("p99 latency", RunMetric::P99);
+const HEARTBEAT_DELAY: NamedMetric = named("heartbeat delay", HEARTBEAT);
+const COMMIT_TIME: NamedMetric = named("the mean time from proposal to commit", COMMIT);
+const MAILBOX_WAIT: NamedMetric = named(
+    "a send's mean wait in the mailbox",
+    RunMetric::Stages(&["queue"]),
+);
+const WAIT_AND_COMMIT: NamedMetric = named(
+    "that wait plus the time to commit",
+    RunMetric::Stages(&["queue", "commit"]),
+);
 
 #[derive(Clone, Copy, PartialEq)]
 enum DesignChoice {
@@ -210,11 +195,9 @@ impl<'c, 'a> Control<'c, 'a> {
     /// Gives both values, and says if their difference is not significant. Returns `None` if both
     /// are 0.
     fn clause(&self, metric: NamedMetric) -> Option<String> {
-        let NamedMetric {
-            name,
-            measure,
-            unit,
-        } = metric;
+        let NamedMetric { name, measure } = metric;
+        let is_throughput = matches!(measure, RunMetric::Throughput);
+        let unit = if is_throughput { "ops/s" } else { "ms" };
         let with = rounded_value(self.with, measure)?;
         let without = rounded_value(self.without, measure)?;
         let comparison = self.difference(measure);
@@ -366,7 +349,7 @@ impl<'c, 'a> Control<'c, 'a> {
             return None;
         }
         let other = english::with(self.choice.setting(), self.without.config());
-        let change = phrases::throughput(gain, phrases::PER_SECOND, Some(&other));
+        let change = phrases::throughput(gain, &other);
         Some(format!(" ({change})"))
     }
 

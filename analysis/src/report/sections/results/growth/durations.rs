@@ -10,7 +10,7 @@ use crate::input::faults::maintenance::{Task, Took};
 use crate::lists::text_if;
 use crate::number::{Number, sig3, spread};
 use crate::report::document::{Cell, Column, OutputKind, Shown, Table, TableId, Text};
-use crate::report::sections::results::faults::{BOUNDS_CAPTION, in_all, mean_cell};
+use crate::report::sections::results::faults::{BOUNDS_CAPTION, in_all};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::notes;
@@ -60,21 +60,23 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             let ratios = spread(in_all(&group.included_runs, |run| p99_ratio(run, task)));
             has_ratios |= ratios.is_some();
             has_bounds |= is_unended;
-            table.showing(shown(Some(task), group)).row(vec![
-                Cell::text(&group.config().workload),
-                cells::system(group),
+            let [mean, range] = cells::mean_and_range(&times_s, is_unended);
+            let values = [
                 Cell::text(task.to_string()),
-                mean_cell(&times_s, is_unended),
-                cells::range(&times_s).only_if(!is_unended),
+                mean,
+                range,
                 Cell::number(ratios.map(|ratios| ratios.median)),
                 Cell::text(trials.len().to_string()),
-            ]);
+            ];
+            table
+                .showing(shown(Some(task), group))
+                .row(cells::row(group, values));
         }
     }
     let caption = CAPTION.to_owned()
         + &text_if(has_ratios, RATIO_CAPTION)
         + &text_if(has_bounds, BOUNDS_CAPTION);
-    table.caption = Text::parse(&caption).then(table.caption);
+    table.prepend_caption(&caption);
     table.notes.extend(idle_replicas_note(&groups));
     table
 }
