@@ -150,13 +150,23 @@ pub(super) fn short_noise_note(context: &Context<'_>) -> Option<String> {
 
 /// Groups the disturbed runs by the kind of disturbance.
 fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<DisturbedRuns<'c, 'a>> {
-    let runs = || context.groups.iter().flat_map(relevant_runs);
     let mut all = Vec::new();
+    let mut add = |kind, evidence, runs: Vec<&'a Run>| {
+        let is_hit = |run: &&Run| runs.iter().any(|hit| std::ptr::eq(*hit, *run));
+        let distorted =
+            context.select(|group| group.is_harmed_by(kind) && group.runs.iter().any(is_hit));
+        all.push(DisturbedRuns {
+            kind,
+            evidence,
+            runs,
+            distorted,
+        });
+    };
+    let runs = || context.groups.iter().flat_map(relevant_runs);
     for CauseSummary { worst, arrival, .. } in summarise(runs()) {
         if let Some(kind) = DisturbanceKind::from_cause(worst) {
             let hit = runs().filter(|run| run.causes().iter().any(|cause| cause.is_like(worst)));
-            let evidence = Evidence::Cause { worst, arrival };
-            all.push(DisturbedRuns::new(context, kind, evidence, hit.collect()));
+            add(kind, Evidence::Cause { worst, arrival }, hit.collect());
         }
     }
     let mut stalls: Vec<_> = context
@@ -167,19 +177,12 @@ fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<DisturbedRuns<'c, 'a>> 
     stalls.sort_by(|a, b| a.wait_ms.total_cmp(&b.wait_ms));
     if !stalls.is_empty() {
         let runs = stalls.iter().map(|stall| stall.run).collect();
-        let kind = DisturbanceKind::Stall;
-        all.push(DisturbedRuns::new(
-            context,
-            kind,
-            Evidence::Stalls(stalls),
-            runs,
-        ));
+        add(DisturbanceKind::Stall, Evidence::Stalls(stalls), runs);
     }
-    let unsteady: Vec<_> = context.groups.iter().flat_map(drifting_runs).collect();
-    if let Some(&first) = unsteady.first() {
-        let kind = DisturbanceKind::Unsteady;
+    let runs: Vec<_> = context.groups.iter().flat_map(drifting_runs).collect();
+    if let Some(&first) = runs.first() {
         let evidence = Evidence::Unsteady { first };
-        all.push(DisturbedRuns::new(context, kind, evidence, unsteady));
+        add(DisturbanceKind::Unsteady, evidence, runs);
     }
     all
 }
@@ -189,23 +192,6 @@ fn relevant_run_count(context: &Context<'_>) -> usize {
 }
 
 impl<'c, 'a> DisturbedRuns<'c, 'a> {
-    fn new(
-        context: &'c Context<'a>,
-        kind: DisturbanceKind,
-        evidence: Evidence<'a>,
-        runs: Vec<&'a Run>,
-    ) -> Self {
-        let is_hit = |run: &&Run| runs.iter().any(|hit| std::ptr::eq(*hit, *run));
-        let distorted =
-            context.select(|group| group.is_harmed_by(kind) && group.runs.iter().any(is_hit));
-        DisturbedRuns {
-            kind,
-            evidence,
-            runs,
-            distorted,
-        }
-    }
-
     /// Returns a noun that can follow "the runs had".
     fn name(&self) -> String {
         match self.evidence {

@@ -5,7 +5,9 @@ use super::sweep_figures;
 use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
+use crate::input::run::Run;
 use crate::lists::even_chunks;
+use crate::plots::sweep::Point;
 use crate::plots::{self, MAX_LINES, Plot, marked_label};
 use crate::report::document::{Block, Figure, OutputKind, Section, Text};
 use crate::report::wording::cells::{doubts, heading, ms};
@@ -97,6 +99,19 @@ pub(super) fn latency_figure(
     let notes = notes::shown(&[Metric::Mean], drawn).notes(OutputKind::SectionPlot);
     Figure::from_annotated_plot(plot, caption, &doubts(drawn), &notes)
         .with_set_up(Description::new(context, drawn, scope).short())
+}
+
+/// Returns the bar of a group's throughput or percentile, with the value of each trial.
+pub(super) fn bar(x_index: usize, group: &Group<'_>, metric: Metric) -> Point {
+    let trial_ms = |run: &Run| Some(metric.trial_value(run, main_op(group))?.known()? / 1e3);
+    let point = match metric {
+        Metric::OkPerS => sweep_figures::throughput(group),
+        _ => Point {
+            trials: group.per_trial(trial_ms),
+            ..sweep_figures::percentile(group, metric)
+        },
+    };
+    Point { x_index, ..point }
 }
 
 fn percentile_series(

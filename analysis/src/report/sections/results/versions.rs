@@ -13,11 +13,10 @@ use crate::input::system::{Subject, has_system_file};
 use crate::lists::{distinct, span, text_if};
 use crate::number::{Number, all_digits, sig3};
 use crate::plots::Colour;
-use crate::plots::sweep::{self, Point, Quantity};
+use crate::plots::sweep::{self, Quantity};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text, doubts};
-use crate::report::sections::figures::latency_figure;
+use crate::report::sections::figures::{bar, latency_figure};
 use crate::report::sections::summary::Summary;
-use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, estimate_in_plot, heading};
 use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, excluded_runs_note};
 use crate::report::wording::description::Scope;
@@ -356,27 +355,12 @@ impl<'c, 'a> Versions<'c, 'a> {
     pub(crate) fn figure(&self) -> Figure {
         let pair = &self.pairs[0];
         let point = |x_index: usize, group: &Group<'_>, metric: Metric| {
-            let is_marked = pair.all_trials[x_index].is_distorted();
-            if metric == Metric::OkPerS {
-                let point = sweep_figures::throughput(group);
-                return Point {
-                    x_index,
-                    is_marked,
-                    ..point
-                };
+            let mut point = bar(x_index, group, metric);
+            point.is_marked = pair.all_trials[x_index].is_distorted();
+            if metric != Metric::OkPerS && pair.difference(metric).is_some() {
+                point.value = estimate_in_plot(stats::typical(&point.trials));
             }
-            let trials = group
-                .per_trial(|run| Some(metric.trial_value(run, main_op(group))?.known()? / 1e3));
-            let value = match pair.difference(metric) {
-                Some(_) => estimate_in_plot(stats::typical(&trials)),
-                None => sweep_figures::percentile(group, metric).value,
-            };
-            Point {
-                x_index,
-                value,
-                is_marked,
-                trials,
-            }
+            point
         };
         let x_labels = ["before", "after"].map(String::from);
         let panel = |measure: &ComparedMetric| Quantity {

@@ -14,12 +14,11 @@ use crate::groups::metric::{Metric, TrialValue};
 use crate::groups::pairing::{Change, Difference, SharedTrials, difference};
 use crate::lists::{listed, text_if};
 use crate::plots::Colour;
-use crate::plots::sweep::{self, Point, Quantity};
+use crate::plots::sweep::{self, Quantity};
 use crate::report::document::Figure;
-use crate::report::sections::figures::latency_figure;
+use crate::report::sections::figures::{bar, latency_figure};
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::settings::twin_without_fsync;
-use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::heading;
 use crate::report::wording::context::Context;
 use crate::report::wording::description::Scope;
@@ -178,7 +177,7 @@ impl<'c, 'a> Control<'c, 'a> {
         // they must be in microseconds.
         let means = |group: &Group<'_>| {
             group.per_trial(|run| {
-                let mean = TrialValue::Rate(measure.value(run, group)? * 1e3, 1.0);
+                let mean = TrialValue::Rate(measure.value(run)? * 1e3, 1.0);
                 Some((run.round(), mean))
             })
         };
@@ -411,20 +410,14 @@ fn panel<'c, 'a>(
     context: &'c Context<'a>,
     control: &Control<'c, 'a>,
     axis: &str,
-    measure: RunMetric,
+    metric: Metric,
 ) -> Quantity {
-    let point = |(x_index, group): (usize, &Group<'_>)| Point {
-        x_index,
-        trials: measure.by_trial(group),
-        ..match measure {
-            RunMetric::P99 => sweep_figures::percentile(group, Metric::P99),
-            _ => sweep_figures::throughput(group),
-        }
-    };
     let mut points = vec![Vec::new(); 2];
     for variant in [control].into_iter().chain(&control.unsynced(context)) {
-        let bars = [variant.without, variant.with].into_iter().enumerate();
-        points[usize::from(!variant.has_fsync())] = bars.map(point).collect();
+        points[usize::from(!variant.has_fsync())] = vec![
+            bar(0, variant.without, metric),
+            bar(1, variant.with, metric),
+        ];
     }
     let (title, name) = match control.choice {
         DesignChoice::Batches => ("Batching", "batch"),
@@ -449,14 +442,10 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     if controls.is_empty() {
         return None;
     }
-    let rows = [
-        ("ops/s", RunMetric::Throughput),
-        ("p99 (ms)", RunMetric::P99),
-    ];
     let mut panels = Vec::new();
-    for (axis, measure) in rows {
+    for (axis, metric) in [("ops/s", Metric::OkPerS), ("p99 (ms)", Metric::P99)] {
         for control in &controls {
-            panels.push(panel(context, control, axis, measure));
+            panels.push(panel(context, control, axis, metric));
         }
     }
     let plot = sweep::draw(&sweep::Sweep {

@@ -102,18 +102,14 @@ const HEARTBEAT: RunMetric = RunMetric::OfActor(|actor| actor.heartbeat_ms);
 const COMMIT: RunMetric = RunMetric::Stages(&["commit"]);
 
 impl RunMetric {
-    fn by_trial(self, group: &Group<'_>) -> Vec<f64> {
-        group.per_trial(|run| self.value(run, group))
-    }
-
-    fn value(self, run: &Run, group: &Group<'_>) -> Option<f64> {
+    /// Returns a trial's value. The metrics of clients have none, because they are pooled.
+    fn value(self, run: &Run) -> Option<f64> {
         match self {
             RunMetric::OfActor(read) => read(&run.cluster.as_ref()?.actor),
             RunMetric::Stages(names) => {
                 names.iter().map(|name| stages::mean_ms(&[run], name)).sum()
             }
-            RunMetric::Throughput => Some(run.ok_per_s()),
-            RunMetric::P99 => Some(Metric::P99.trial_value(run, main_op(group))?.known()? / 1e3),
+            RunMetric::Throughput | RunMetric::P99 => None,
         }
     }
 }
@@ -121,7 +117,9 @@ impl RunMetric {
 /// Returns the value over all trials.
 fn value_over_trials(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
     match measure {
-        RunMetric::OfActor(_) | RunMetric::Stages(_) => mean(&measure.by_trial(group)),
+        RunMetric::OfActor(_) | RunMetric::Stages(_) => {
+            mean(&group.per_trial(|run| measure.value(run)))
+        }
         RunMetric::Throughput => group.ok_per_s(main_op(group)),
         RunMetric::P99 => Some(group.pooled(main_op(group), Metric::P99).known()?.value / 1e3),
     }
@@ -130,7 +128,7 @@ fn value_over_trials(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
 /// Returns throughput, p99 and heartbeat delay, each with its confidence interval.
 fn estimates(group: &Group<'_>) -> [[Cell; 2]; 3] {
     let op = main_op(group);
-    let heartbeats = group.per_trial(|run| Some((HEARTBEAT.value(run, group)?, 1.0)));
+    let heartbeats = group.per_trial(|run| Some((HEARTBEAT.value(run)?, 1.0)));
     [
         cells::estimate(group.throughput(op)),
         cells::measurement(&group.measure(op, Metric::P99)),
