@@ -94,9 +94,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         groups = context.curves_of(Setting::Replicas).concat();
         groups.retain(|group| !group.is_open());
     }
-
     let has_cpu_limits = groups.iter().any(|group| group.config().cpus().is_some());
-
     let mut table = context.table(TableId::Replicas, "", &groups, &COLUMNS);
     table.notes.extend(lost_quorum_note(&groups));
     table.facts.retain(|row| !row.has_cpu_limit);

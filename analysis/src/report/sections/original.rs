@@ -125,7 +125,6 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                     )));
                 }
             }
-
             let system = if is_default(group.config()) {
                 format!("here{}", group.label)
             } else {

@@ -161,7 +161,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = context.select(|group| context.source(group).is_search());
     let mut table = context.table(TableId::Capacity, "", &groups, &COLUMNS);
     // The probes above the highest rate are meant to be overloaded.
-
     let polls = present([reads_note(context, &groups), search_note(context, &groups)]);
     table.notes = polls.into_iter().map(Text::plain).collect();
     table.caveats.clear();

@@ -151,7 +151,6 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
     ];
     let groups = with_read_modes(context);
     let mut table = context.table(TableId::ReadModes, READ_CAPTION, &groups, &columns);
-
     for group in groups {
         let row = group.config();
         let reads = [Kind::Read, Kind::Inbox].map(Operation::Kind);

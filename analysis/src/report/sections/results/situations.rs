@@ -72,7 +72,6 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
 /// without situations.
 pub(crate) fn verdict(context: &Context<'_>) -> Option<ConsistencyVerdict> {
     let situations = &context.data.situations;
-
     let mut results = grouped_by(situations, |situation| situation.result());
     results.sort_by_key(|same_result| (same_result[0].outcome, same_result[0].result()));
     let counts = results
