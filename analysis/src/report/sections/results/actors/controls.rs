@@ -14,12 +14,11 @@ use crate::groups::metric::{Metric, TrialValue};
 use crate::groups::pairing::{Change, Difference, SharedTrials, difference};
 use crate::lists::{listed, text_if};
 use crate::plots::Colour;
-use crate::plots::sweep::{self, Point, Quantity};
+use crate::plots::sweep::{self, Quantity};
 use crate::report::document::Figure;
-use crate::report::sections::figures::latency_figure;
+use crate::report::sections::figures::{bar, latency_figure};
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::settings::twin_without_fsync;
-use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::heading;
 use crate::report::wording::context::Context;
 use crate::report::wording::description::Scope;
@@ -33,39 +32,24 @@ const CONTRADICTED: &str = "hypothesis is contradicted";
 struct NamedMetric {
     name: &'static str,
     measure: RunMetric,
-    unit: &'static str,
 }
 
-const THROUGHPUT: NamedMetric = NamedMetric {
-    name: "throughput",
-    measure: RunMetric::Throughput,
-    unit: "ops/s",
-};
-const P99_LATENCY: NamedMetric = NamedMetric {
-    name: "p99 latency",
-    measure: RunMetric::P99,
-    unit: "ms",
-};
-const HEARTBEAT_DELAY: NamedMetric = NamedMetric {
-    name: "heartbeat delay",
-    measure: HEARTBEAT,
-    unit: "ms",
-};
-const COMMIT_TIME: NamedMetric = NamedMetric {
-    name: "the mean time from proposal to commit",
-    measure: COMMIT,
-    unit: "ms",
-};
-const MAILBOX_WAIT: NamedMetric = NamedMetric {
-    name: "a send's mean wait in the mailbox",
-    measure: RunMetric::Stages(&["queue"]),
-    unit: "ms",
-};
-const WAIT_AND_COMMIT: NamedMetric = NamedMetric {
-    name: "that wait plus the time to commit",
-    measure: RunMetric::Stages(&["queue", "commit"]),
-    unit: "ms",
-};
+const fn named(name: &'static str, measure: RunMetric) -> NamedMetric {
+    NamedMetric { name, measure }
+}
+
+const THROUGHPUT: NamedMetric = named("throughput", RunMetric::Throughput);
+const P99_LATENCY: NamedMetric = named("p99 latency", RunMetric::P99);
+const HEARTBEAT_DELAY: NamedMetric = named("heartbeat delay", HEARTBEAT);
+const COMMIT_TIME: NamedMetric = named("the mean time from proposal to commit", COMMIT);
+const MAILBOX_WAIT: NamedMetric = named(
+    "a send's mean wait in the mailbox",
+    RunMetric::Stages(&["queue"]),
+);
+const WAIT_AND_COMMIT: NamedMetric = named(
+    "that wait plus the time to commit",
+    RunMetric::Stages(&["queue", "commit"]),
+);
 
 #[derive(Clone, Copy, PartialEq)]
 enum DesignChoice {
@@ -193,7 +177,7 @@ impl<'c, 'a> Control<'c, 'a> {
         // they must be in microseconds.
         let means = |group: &Group<'_>| {
             group.per_trial(|run| {
-                let mean = TrialValue::Rate(measure.value(run, group)? * 1e3, 1.0);
+                let mean = TrialValue::Rate(measure.value(run)? * 1e3, 1.0);
                 Some((run.round(), mean))
             })
         };
@@ -210,11 +194,9 @@ impl<'c, 'a> Control<'c, 'a> {
     /// Gives both values, and says if their difference is not significant. Returns `None` if both
     /// are 0.
     fn clause(&self, metric: NamedMetric) -> Option<String> {
-        let NamedMetric {
-            name,
-            measure,
-            unit,
-        } = metric;
+        let NamedMetric { name, measure } = metric;
+        let is_throughput = matches!(measure, RunMetric::Throughput);
+        let unit = if is_throughput { "ops/s" } else { "ms" };
         let with = rounded_value(self.with, measure)?;
         let without = rounded_value(self.without, measure)?;
         let comparison = self.difference(measure);
@@ -366,7 +348,7 @@ impl<'c, 'a> Control<'c, 'a> {
             return None;
         }
         let other = english::with(self.choice.setting(), self.without.config());
-        let change = phrases::throughput(gain, phrases::PER_SECOND, Some(&other));
+        let change = phrases::throughput(gain, &other);
         Some(format!(" ({change})"))
     }
 
@@ -428,20 +410,14 @@ fn panel<'c, 'a>(
     context: &'c Context<'a>,
     control: &Control<'c, 'a>,
     axis: &str,
-    measure: RunMetric,
+    metric: Metric,
 ) -> Quantity {
-    let point = |(x_index, group): (usize, &Group<'_>)| Point {
-        x_index,
-        trials: measure.by_trial(group),
-        ..match measure {
-            RunMetric::P99 => sweep_figures::percentile(group, Metric::P99),
-            _ => sweep_figures::throughput(group),
-        }
-    };
     let mut points = vec![Vec::new(); 2];
     for variant in [control].into_iter().chain(&control.unsynced(context)) {
-        let bars = [variant.without, variant.with].into_iter().enumerate();
-        points[usize::from(!variant.has_fsync())] = bars.map(point).collect();
+        points[usize::from(!variant.has_fsync())] = vec![
+            bar(0, variant.without, metric),
+            bar(1, variant.with, metric),
+        ];
     }
     let (title, name) = match control.choice {
         DesignChoice::Batches => ("Batching", "batch"),
@@ -466,14 +442,10 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     if controls.is_empty() {
         return None;
     }
-    let rows = [
-        ("ops/s", RunMetric::Throughput),
-        ("p99 (ms)", RunMetric::P99),
-    ];
     let mut panels = Vec::new();
-    for (axis, measure) in rows {
+    for (axis, metric) in [("ops/s", Metric::OkPerS), ("p99 (ms)", Metric::P99)] {
         for control in &controls {
-            panels.push(panel(context, control, axis, measure));
+            panels.push(panel(context, control, axis, metric));
         }
     }
     let plot = sweep::draw(&sweep::Sweep {
