@@ -12,9 +12,8 @@ use telegraft_generator::driver::START_LIMIT;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::quorum::{REMEDY, REPLACE_REMEDY};
 use super::targets::Link;
-use crate::launch::{Launcher, combine_faults};
+use crate::launch::{Launcher, ProcessCommand, combine_faults};
 
 /// How often to check whether a replica listens.
 const LISTEN_POLL: Duration = Duration::from_millis(50);
@@ -46,21 +45,30 @@ pub enum FaultError {
         "no status poll found a leader from {0:?} until the end, so the fault at that time could not choose its target: use a longer --duration"
     )]
     NoLeader(Duration),
-    /// The fault that was scheduled for this time has no target, because no majority is left.
-    #[error("the earlier faults left no quorum, so the fault at {0:?} found no target: {REMEDY}")]
-    NoQuorum(Duration),
-    /// Likewise, while a killed replica still waits for its replacement.
-    #[error(
-        "the earlier faults left no quorum, so the fault at {0:?} found no target: {REPLACE_REMEDY}"
-    )]
-    NoQuorumToReplace(Duration),
+    /// The fault that was scheduled for this time has no target, because no majority is left. The
+    /// text is the remedy.
+    #[error("the earlier faults left no quorum, so the fault at {0:?} found no target: {1}")]
+    NoQuorum(Duration, &'static str),
     /// The fault targets a follower, and none is running.
     #[error("a fault targets a follower, but no follower is running")]
     NoFollower,
 }
 
-fn replica_error(action: &'static str, id: NodeId) -> impl FnOnce(LocalError) -> FaultError {
+pub(crate) fn replica_error(
+    action: &'static str,
+    id: NodeId,
+) -> impl FnOnce(LocalError) -> FaultError {
     move |source| FaultError::Replica { action, id, source }
+}
+
+/// Carries out a command on one replica's process, and names both in the error.
+pub(crate) async fn control(
+    cluster: &mut dyn Launcher,
+    id: NodeId,
+    command: ProcessCommand,
+) -> Result<(), FaultError> {
+    let done = cluster.control(id, command).await;
+    done.map_err(replica_error(command.into(), id))
 }
 
 /// A callback that gets each event as it is recorded.
@@ -180,10 +188,7 @@ impl<'a> Injector<'a> {
     /// Ends a replica with SIGTERM. It is down afterwards, also if it did not end cleanly.
     pub(crate) async fn terminate(&mut self, id: NodeId) -> Result<(), FaultError> {
         self.down.insert(id);
-        self.cluster
-            .terminate(id)
-            .await
-            .map_err(replica_error("end", id))
+        control(self.cluster, id, ProcessCommand::Terminate).await
     }
 
     /// Starts a replica that does not run.
@@ -191,17 +196,11 @@ impl<'a> Injector<'a> {
         self.down.remove(&id);
         self.paused.remove(&id);
         self.record(EventKind::Start, id, "");
-        self.cluster
-            .restart(id)
-            .await
-            .map_err(replica_error("restart", id))
+        control(self.cluster, id, ProcessCommand::Restart).await
     }
 
     pub(crate) async fn pause(&mut self, id: NodeId) -> Result<(), FaultError> {
-        self.cluster
-            .pause(id)
-            .await
-            .map_err(replica_error("pause", id))?;
+        control(self.cluster, id, ProcessCommand::Pause).await?;
         self.paused.insert(id);
         Ok(())
     }
@@ -210,10 +209,7 @@ impl<'a> Injector<'a> {
     pub(crate) async fn resume(&mut self, id: NodeId) -> Result<(), FaultError> {
         let was_paused = self.paused.remove(&id);
         if was_paused {
-            self.cluster
-                .resume(id)
-                .await
-                .map_err(replica_error("resume", id))?;
+            control(self.cluster, id, ProcessCommand::Resume).await?;
             self.record(EventKind::Resume, id, "");
         }
         Ok(())

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use telegraft_cluster::local::LinkCut;
 use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::workload::units::duration_text;
 
@@ -71,17 +72,6 @@ pub(crate) enum PartitionShape {
     OneLink,
 }
 
-/// How a link is cut.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
-pub(crate) enum CutStyle {
-    /// Open connections are reset, and new ones are refused.
-    #[strum(to_string = "connections reset")]
-    Reset,
-    /// Frames are dropped without notice.
-    #[strum(to_string = "silent drop")]
-    Silent,
-}
-
 /// A fault with all its parameters.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Action {
@@ -96,7 +86,7 @@ pub(crate) enum Action {
         /// The links that are cut.
         shape: PartitionShape,
         /// How they are cut.
-        style: CutStyle,
+        style: LinkCut,
     },
     /// Delays every frame.
     Delay {
@@ -167,9 +157,10 @@ impl fmt::Display for Action {
             Action::Kill(selector) => write!(f, "kill -9 of {selector}"),
             Action::Pause(selector) => write!(f, "pause of {selector}"),
             Action::Restart(selector) => write!(f, "restart of {selector}"),
-            Action::Partition { shape, style } => {
-                write!(f, "partition: {shape}, {style}")
-            }
+            Action::Partition { shape, style } => match style {
+                LinkCut::Reset => write!(f, "partition: {shape}, connections reset"),
+                LinkCut::Silent => write!(f, "partition: {shape}, silent drop"),
+            },
             Action::Delay { on, delay, jitter } => write!(
                 f,
                 "delay of {on}: {} and up to {} more",

@@ -72,6 +72,10 @@ impl FaultLog {
         self.fault(index).end = Some(Instant::now());
     }
 
+    pub(super) fn get(&self, index: usize) -> &BegunFault {
+        &self.faults[&index]
+    }
+
     fn fault(&mut self, index: usize) -> &mut BegunFault {
         self.faults.get_mut(&index).expect("the fault has begun")
     }

@@ -23,7 +23,7 @@ pub(crate) mod schedule;
 mod schedule_tests;
 pub(crate) mod targets;
 
-pub(crate) use injector::{FaultError, Injector, event_row};
+pub(crate) use injector::{FaultError, Injector, control, event_row, replica_error};
 
 /// The start or the end of the fault with this index in its schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,6 +1,6 @@
 //! Injects a workload's faults during the load, and measures the cluster's CPU time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::select_all;
@@ -20,7 +20,8 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use super::log::{BegunFault, FaultLog, needs_election};
 use super::members::{MemberChanges, Vote};
 use super::positions::PositionPoller;
-use super::quorum::in_order;
+use super::quorum::{in_order, remedy};
+use super::targets::both_ways;
 use super::{FaultEdge, FaultError, Injector};
 use crate::launch::{Launcher, ResourceUsage};
 
@@ -80,10 +81,7 @@ pub(crate) async fn inject(
     announcer: mpsc::Sender<MemberEvent>,
     stop: &Stop,
 ) -> Result<Injected, FaultError> {
-    let FaultTiming {
-        window,
-        timeout_factor,
-    } = timing;
+    let window = timing.window;
     let host_measurement = cluster.measure_hosts(window.from, window.to, stop.clone());
     let poller = if !faults.is_empty() && driver.has_http_reads() {
         Some(PositionPoller::start(run_id, window, cluster.replicas()))
@@ -100,11 +98,12 @@ pub(crate) async fn inject(
         driver,
         injector: Injector::new(cluster, run_id, window.from),
         poller,
-        active: BTreeMap::new(),
+        active: BTreeSet::new(),
         changes: MemberChanges::new(announcer),
         readiness_tasks: JoinSet::new(),
         log: FaultLog::default(),
     };
+    let patience = FIND_LEADER_TIMEOUT * timing.timeout_factor + injection.injector.margin;
     let mut notes = Vec::new();
     let faults = in_order(faults);
     let begins =
@@ -127,9 +126,7 @@ pub(crate) async fn inject(
         };
         let fault = &faults[index];
         // While it has no target, the fault waits, and earlier ones end on time.
-        let deadline = window
-            .to
-            .max(Instant::now() + FIND_LEADER_TIMEOUT * timeout_factor + injection.injector.margin);
+        let deadline = window.to.max(Instant::now() + patience);
         let ends = edges
             .iter()
             .find(|(_, edge)| matches!(edge, FaultEdge::Ends(_)));
@@ -143,10 +140,8 @@ pub(crate) async fn inject(
                 continue;
             }
             Some(_) if injection.has_lost_quorum() => {
-                return Err(match injection.changes.open_replacements() {
-                    0 => FaultError::NoQuorum(fault.at),
-                    _ => FaultError::NoQuorumToReplace(fault.at),
-                });
+                let remedy = remedy(injection.changes.open_replacements());
+                return Err(FaultError::NoQuorum(fault.at, remedy));
             }
             Some(Ok(None)) => return Err(FaultError::NoFollower),
             Some(Err(_timed_out)) => return Err(FaultError::NoLeader(fault.at)),
@@ -191,12 +186,11 @@ pub(crate) async fn inject(
         None => Vec::new(),
     };
     // The clients' last operations are still in flight, so a killed replica stays down for now.
-    for (index, fault) in injection.active.clone() {
-        if fault.action != FaultAction::Kill {
+    for index in injection.active.clone() {
+        if faults[index].action != FaultAction::Kill {
             injection.end(index).await?;
         }
     }
-    let patience = FIND_LEADER_TIMEOUT * timeout_factor + injection.injector.margin;
     let has_lost_quorum_for_good = injection.stays_without_quorum(patience, stop).await;
     let members = injection.members();
     let ids = members.iter().map(|member| member.id);
@@ -232,18 +226,12 @@ struct Injection<'a> {
     driver: &'static dyn Driver,
     injector: Injector<'a>,
     poller: Option<PositionPoller>,
-    /// The faults that have not ended, by their indexes.
-    active: BTreeMap<usize, ActiveFault>,
+    /// The indexes of the faults that have not ended.
+    active: BTreeSet<usize>,
     changes: MemberChanges,
     /// Each task waits until a restarted replica is ready.
     readiness_tasks: JoinSet<Ready>,
     log: FaultLog,
-}
-
-#[derive(Clone, Copy)]
-struct ActiveFault {
-    action: FaultAction,
-    replica: NodeId,
 }
 
 /// The moment at which a restarted replica served again.
@@ -332,13 +320,7 @@ impl Injection<'_> {
     ) -> Result<NodeId, FaultError> {
         let role = &fault.to.to_string();
         let began = Instant::now();
-        self.active.insert(
-            index,
-            ActiveFault {
-                action: fault.action,
-                replica: id,
-            },
-        );
+        self.active.insert(index);
         self.log.begin(index, *fault, id, began);
         match fault.action {
             FaultAction::Kill => {
@@ -377,10 +359,13 @@ impl Injection<'_> {
 
     /// Ends a fault: restarts or resumes the replica, or heals its links.
     async fn end(&mut self, index: usize) -> Result<(), FaultError> {
-        let Some(ActiveFault { action, replica }) = self.active.remove(&index) else {
+        if !self.active.remove(&index) {
             return Ok(());
-        };
-        match action {
+        }
+        let BegunFault {
+            planned, replica, ..
+        } = *self.log.get(index);
+        match planned.action {
             FaultAction::Kill => {
                 self.log.end(index);
                 self.start(replica).await
@@ -401,21 +386,19 @@ impl Injection<'_> {
     /// Returns the replicas that a partition has cut off.
     fn partitioned_replicas(&self) -> impl Iterator<Item = NodeId> {
         self.active
-            .values()
-            .filter(|fault| fault.action == FaultAction::Partition)
+            .iter()
+            .map(|index| self.log.get(*index))
+            .filter(|fault| fault.planned.action == FaultAction::Partition)
             .map(|fault| fault.replica)
     }
 
     /// Silently drops all traffic of the partitioned replicas, and heals the other links.
     fn set_cuts(&mut self) -> Result<(), FaultError> {
-        let mut cuts = Vec::new();
-        for id in self.partitioned_replicas() {
-            for other in self.injector.cluster.replicas() {
-                if other.id != id {
-                    cuts.extend([(id, other.id), (other.id, id)]);
-                }
-            }
-        }
+        let replicas = self.injector.cluster.replicas();
+        let all: Vec<NodeId> = replicas.iter().map(|replica| replica.id).collect();
+        let cuts = both_ways(&all, |a, b| {
+            self.partitioned_replicas().any(|id| id == a || id == b)
+        });
         let silent = LinkFault::cut(LinkCut::Silent);
         self.injector
             .set_links(cuts.into_iter().map(|link| (link, silent)))

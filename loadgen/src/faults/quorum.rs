@@ -6,12 +6,17 @@ use std::time::Duration;
 use telegraft_formats::workload::{Fault, FaultAction, FaultTarget};
 
 /// The remedy for a fault that comes after the loss of the quorum.
-pub(crate) const REMEDY: &str =
+const REMEDY: &str =
     "use more --replicas, or give the earlier faults a `for` that ends within the run";
 
 /// The remedy if a replacement is among the faults that lose the quorum. It cannot have a `for`.
-pub(crate) const REPLACE_REMEDY: &str =
+const REPLACE_REMEDY: &str =
     "use more --replicas, or leave more time between a `replace` and other faults";
+
+/// Returns the remedy for a lost quorum while `replaced` killed replicas wait for a replacement.
+pub(super) fn remedy(replaced: usize) -> &'static str {
+    if replaced > 0 { REPLACE_REMEDY } else { REMEDY }
+}
 
 /// A permanent loss of the quorum that keeps a fault from taking effect.
 #[derive(Debug, PartialEq)]
@@ -57,7 +62,7 @@ pub(crate) fn unintended_loss(
                 return Some(QuorumLoss {
                     at: quorum_lost_at,
                     stranded_fault_at: Some(fault.at),
-                    remedy: if replaced > 0 { REPLACE_REMEDY } else { REMEDY },
+                    remedy: remedy(replaced),
                 });
             }
         }

@@ -10,12 +10,13 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use telegraft_cluster::local::LinkCut;
 use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::workload::units::duration_text;
 use telegraft_generator::plan::draw::Draws;
 use variants::{Variant, variants};
 
-use crate::faults::kind::{Action, CutStyle, PartitionShape, ReplicaSelector};
+use crate::faults::kind::{Action, PartitionShape, ReplicaSelector};
 
 /// The time before the first fault, in which all clients begin.
 pub(crate) const LEAD_IN: Duration = Duration::from_secs(1);
@@ -213,7 +214,7 @@ impl Schedule {
     pub(crate) fn make_partitions_silent(&mut self) {
         for fault in &mut self.faults {
             if let Action::Partition { style, .. } = &mut fault.action {
-                *style = CutStyle::Silent;
+                *style = LinkCut::Silent;
             }
         }
     }
@@ -352,8 +353,8 @@ impl ScheduleBuilder {
     fn draw_action(&mut self, kind: FaultKind) -> Action {
         let variant = self.variant(kind);
         let style = match self.draws.below(2) {
-            0 => CutStyle::Reset,
-            _ => CutStyle::Silent,
+            0 => LinkCut::Reset,
+            _ => LinkCut::Silent,
         };
         let draws = &mut self.draws;
         match (kind, variant) {
@@ -367,7 +368,7 @@ impl ScheduleBuilder {
                 style: match shape {
                     // With a reset the leader would notice the cut, and would send nothing until a
                     // new connection is accepted.
-                    PartitionShape::LeaderCannotReceive => CutStyle::Silent,
+                    PartitionShape::LeaderCannotReceive => LinkCut::Silent,
                     _ => style,
                 },
             },

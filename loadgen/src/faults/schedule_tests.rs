@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use telegraft_cluster::local::LinkCut;
 use telegraft_formats::results::Word as _;
 use telegraft_formats::results::stress::FaultKind;
 
-use crate::faults::kind::{Action, CutStyle, PartitionShape, ReplicaSelector};
+use crate::faults::kind::{Action, PartitionShape, ReplicaSelector};
 use crate::faults::schedule::{
     MAX_AT_ONCE, Schedule, ScheduleOptions, ScheduledFault, fits, min_duration,
 };
@@ -153,7 +154,7 @@ fn each_kind_begins_with_its_hardest_variant() {
         );
         let inbound_cut = Action::Partition {
             shape: PartitionShape::LeaderCannotReceive,
-            style: CutStyle::Silent,
+            style: LinkCut::Silent,
         };
         assert_eq!(
             first(FaultKind::Partition),
@@ -224,7 +225,7 @@ fn making_partitions_silent_changes_nothing_else() {
             matches!(
                 fault.action,
                 Action::Partition {
-                    style: CutStyle::Reset,
+                    style: LinkCut::Reset,
                     ..
                 }
             )

@@ -6,7 +6,7 @@ use telegraft_cluster::local::{LinkCut, LinkFault};
 use telegraft_cluster::raft::NodeId;
 use telegraft_generator::plan::draw::Draws;
 
-use crate::faults::kind::{Action, CutStyle, LinkSelector, PartitionShape, ReplicaSelector};
+use crate::faults::kind::{Action, LinkSelector, PartitionShape, ReplicaSelector};
 
 /// The random stream of these choices.
 const STREAM: u64 = 0x7a26;
@@ -117,11 +117,7 @@ impl TargetPicker {
     fn links(&self, action: &Action) -> BTreeMap<Link, LinkFault> {
         let mut fault = LinkFault::default();
         match *action {
-            Action::Partition {
-                style: CutStyle::Reset,
-                ..
-            } => fault = LinkFault::cut(LinkCut::Reset),
-            Action::Partition { .. } => fault = LinkFault::cut(LinkCut::Silent),
+            Action::Partition { style, .. } => fault = LinkFault::cut(style),
             Action::Delay { delay, jitter, .. } => {
                 fault.delay = delay;
                 fault.jitter = jitter;

@@ -19,7 +19,9 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::protocol::{HostState, Request, Reservation, Reserved, Step};
 use super::{HostError, HostIndex, Hosts, in_parallel, programs};
-use crate::launch::{Launcher, Launching, ResourceUsage, Spec, combine_faults, delay_links};
+use crate::launch::{
+    Launcher, Launching, ProcessCommand, ResourceUsage, Spec, combine_faults, delay_links,
+};
 use crate::threads::blocking;
 
 /// How often to check whether a new cluster is ready.
@@ -189,14 +191,6 @@ impl RemoteCluster {
             .ok_or(LocalError::UnknownReplica(id))
     }
 
-    fn control(&self, id: NodeId, step: fn(NodeId) -> Step) -> Launching<'static> {
-        let hosts = Arc::clone(&self.hosts);
-        let host = self.host_of(id);
-        Box::pin(blocking(move || {
-            Ok(hosts.ask(host?, Request::Control(step(id)))?)
-        }))
-    }
-
     fn host_states(&self) -> Result<Vec<HostState>, HostError> {
         self.hosts
             .ask_all(&self.replica_hosts, |_| Request::Control(Step::ReportState))
@@ -322,20 +316,11 @@ impl Launcher for RemoteCluster {
         }))
     }
 
-    fn terminate(&mut self, id: NodeId) -> Launching<'_> {
-        self.control(id, Step::Terminate)
-    }
-
-    fn restart(&mut self, id: NodeId) -> Launching<'_> {
-        self.control(id, Step::Restart)
-    }
-
-    fn pause(&mut self, id: NodeId) -> Launching<'_> {
-        self.control(id, Step::Pause)
-    }
-
-    fn resume(&mut self, id: NodeId) -> Launching<'_> {
-        self.control(id, Step::Resume)
+    fn control(&mut self, id: NodeId, command: ProcessCommand) -> Launching<'_> {
+        let hosts = Arc::clone(&self.hosts);
+        let host = self.host_of(id);
+        let request = Request::Control(Step::Process(id, command));
+        Box::pin(blocking(move || Ok(hosts.ask(host?, request)?)))
     }
 
     fn add(&mut self) -> Result<Replica, LocalError> {

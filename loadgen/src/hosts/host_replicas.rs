@@ -73,10 +73,7 @@ impl HostReplicas {
                 return local.add().map(json);
             }
             Step::Kill(ids) => runtime.block_on(local.kill(&ids)),
-            Step::Terminate(id) => runtime.block_on(local.terminate(id)),
-            Step::Restart(id) => runtime.block_on(local.restart(id)),
-            Step::Pause(id) => runtime.block_on(local.pause(id)),
-            Step::Resume(id) => runtime.block_on(local.resume(id)),
+            Step::Process(id, command) => runtime.block_on(local.control(id, command)),
             Step::SetLinks(links) => local.set_links(&links),
             Step::Inspect => {
                 return Ok(json(

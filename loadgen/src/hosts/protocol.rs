@@ -18,7 +18,7 @@ use super::programs::ProgramDescription;
 use super::programs::copy::Batch;
 use super::transfer::Piece;
 use super::{HostIndex, Roster};
-use crate::launch::Spec;
+use crate::launch::{ProcessCommand, Spec};
 
 /// A request between the user's command and an agent. Its response is empty unless the variant's
 /// comment names one.
@@ -142,10 +142,7 @@ pub(crate) enum Step {
     Add(Vec<Replica>),
     /// Signals all these replicas before it waits for one.
     Kill(Vec<NodeId>),
-    Terminate(NodeId),
-    Restart(NodeId),
-    Pause(NodeId),
-    Resume(NodeId),
+    Process(NodeId, ProcessCommand),
     SetLinks(Vec<(NodeId, NodeId, LinkFault)>),
     /// Reports the state of this host's replicas and proxies. The response is [`HostState`].
     ReportState,

@@ -11,7 +11,7 @@ use telegraft_cluster::local::{
 use telegraft_cluster::raft::NodeId;
 
 use super::keep::copy_replica_data;
-use super::{Launcher, Launching, combine_faults, delay_links};
+use super::{Launcher, Launching, ProcessCommand, combine_faults, delay_links};
 
 /// Starts a cluster, and waits until it serves. From then on, all links have `delay`.
 ///
@@ -70,21 +70,16 @@ impl Launcher for Local {
         Box::pin(self.cluster.kill_together(ids))
     }
 
-    fn terminate(&mut self, id: NodeId) -> Launching<'_> {
-        self.cpu_s();
-        Box::pin(self.cluster.terminate(id))
-    }
-
-    fn restart(&mut self, id: NodeId) -> Launching<'_> {
-        Box::pin(self.cluster.restart(id))
-    }
-
-    fn pause(&mut self, id: NodeId) -> Launching<'_> {
-        Box::pin(self.cluster.pause(id))
-    }
-
-    fn resume(&mut self, id: NodeId) -> Launching<'_> {
-        Box::pin(self.cluster.resume(id))
+    fn control(&mut self, id: NodeId, command: ProcessCommand) -> Launching<'_> {
+        match command {
+            ProcessCommand::Terminate => {
+                self.cpu_s();
+                Box::pin(self.cluster.terminate(id))
+            }
+            ProcessCommand::Restart => Box::pin(self.cluster.restart(id)),
+            ProcessCommand::Pause => Box::pin(self.cluster.pause(id)),
+            ProcessCommand::Resume => Box::pin(self.cluster.resume(id)),
+        }
     }
 
     fn add(&mut self) -> Result<Replica, LocalError> {

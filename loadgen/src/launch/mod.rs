@@ -32,6 +32,22 @@ pub(crate) struct ResourceUsage {
     pub(crate) hosts: Vec<(String, MachineUse)>,
 }
 
+/// What a [`Launcher`] does to the process of one replica.
+#[derive(Clone, Copy, Debug, serde::Serialize, serde::Deserialize, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
+pub(crate) enum ProcessCommand {
+    /// Sends SIGTERM, and waits until the process is gone. It fails if the process does not end
+    /// cleanly.
+    #[strum(to_string = "end")]
+    Terminate,
+    /// Starts the replica again. It does not serve yet.
+    Restart,
+    /// Sends SIGSTOP.
+    Pause,
+    /// Sends SIGCONT.
+    Resume,
+}
+
 /// Controls the processes and links of a running cluster. Dropping it kills all processes.
 pub(crate) trait Launcher: Send + Sync {
     /// Returns all replicas in the order of their ids, also those that do not run.
@@ -77,18 +93,8 @@ pub(crate) trait Launcher: Send + Sync {
     /// gone.
     fn kill<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a>;
 
-    /// Sends SIGTERM, and waits until the process is gone. It fails if the process does not end
-    /// cleanly.
-    fn terminate(&mut self, id: NodeId) -> Launching<'_>;
-
-    /// Starts a replica again. It does not serve yet.
-    fn restart(&mut self, id: NodeId) -> Launching<'_>;
-
-    /// Sends SIGSTOP.
-    fn pause(&mut self, id: NodeId) -> Launching<'_>;
-
-    /// Sends SIGCONT.
-    fn resume(&mut self, id: NodeId) -> Launching<'_>;
+    /// Carries out a command on one replica's process.
+    fn control(&mut self, id: NodeId, command: ProcessCommand) -> Launching<'_>;
 
     /// Starts a new replica, which is not a member yet.
     fn add(&mut self) -> Result<Replica, LocalError>;

@@ -15,10 +15,10 @@ use tokio::time::Instant;
 
 use super::{Audited, ClientRecord, ClusterFacts, Loaded, Run, RunError};
 use crate::check::status_time::StatusTime;
-use crate::faults::FaultError;
+use crate::faults::{FaultError, control};
 use crate::jobs::Progress;
-use crate::launch::Launcher;
 use crate::launch::pauses::Pauses;
+use crate::launch::{Launcher, ProcessCommand};
 
 impl Run {
     /// Audits the replicas. With a `launcher`, it first restarts the killed replicas and holds
@@ -211,9 +211,7 @@ async fn restart_killed(
 ) -> Result<Vec<Replica>, FaultError> {
     let injected = facts.injected.as_ref().expect("the load had a launcher");
     for id in injected.down.iter().copied() {
-        let action = "restart";
-        let restarted = launcher.restart(id).await;
-        restarted.map_err(|source| FaultError::Replica { action, id, source })?;
+        control(launcher, id, ProcessCommand::Restart).await?;
     }
     Ok(injected.members.clone())
 }

@@ -17,10 +17,10 @@ use telegraft_generator::plan::draw::Draws;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use super::{Loaded, Run};
-use crate::faults::FaultError;
+use crate::faults::{FaultError, control, replica_error};
 use crate::jobs::Progress;
-use crate::launch::Launcher;
 use crate::launch::pauses::Pauses;
+use crate::launch::{Launcher, ProcessCommand};
 
 /// How often the replicas are asked who leads, during an election.
 const ELECTION_POLL: Duration = Duration::from_millis(1);
@@ -84,17 +84,17 @@ impl Run {
         let timing = extra_settings.timing().expect("the suite has checked it");
         // The client's connections have ended with the threads of the load.
         let client = loaded.clients.remove(0).moved_to(&Pool::default());
+        let urls = urls_of(members);
         let mut runner = ElectionRunner {
             run_id: &self.planned.id,
             members,
-            inspector: inspector_of(members),
+            inspector: Inspector::new(&urls),
             heartbeat: timing.heartbeat(),
             limit: MIN_LIMIT.max(timing.election_timeout().longest() * TIMEOUTS_IN_LIMIT),
             draws: Draws::new(self.planned.seed, STREAM, 0),
             writer: client,
             user: self.scenario.people().creator(0),
         };
-        let urls: Vec<_> = members.iter().map(|member| member.url.clone()).collect();
         let driver = driver::of(self.settings().system);
         let mut suspended = 0;
         while loaded.facts.elections.len() < count && !stop.is_stopped() {
@@ -195,23 +195,22 @@ impl ElectionRunner<'_> {
         // A request to the dying leader could hang, and would delay the other responses.
         let survivors = Survivors {
             ids: others.iter().map(|replica| replica.id).collect(),
-            inspector: inspector_of(&others),
+            inspector: Inspector::new(&urls_of(&others)),
         };
         // This opens the connections before the timing begins.
         let opened = stop.unless_stopped(survivors.inspector.statuses()).await;
         if opened.is_none() {
             return Ok(None);
         }
-        let fault_error = |action| move |source| FaultError::Replica { action, id, source };
         // The signal leaves when this future is first polled. The process takes a while to end, and
         // the clock runs meanwhile.
         let killing = cluster.kill(std::slice::from_ref(&id));
         let timing =
             stop.unless_stopped(self.time_election(&survivors, id, old.term, Instant::now()));
         let (killed, row) = tokio::join!(killing, timing);
-        killed.map_err(fault_error("kill"))?;
+        killed.map_err(replica_error("kill", id))?;
         if !stop.is_stopped() {
-            cluster.restart(id).await.map_err(fault_error("restart"))?;
+            control(cluster, id, ProcessCommand::Restart).await?;
         }
         Ok(row)
     }
@@ -266,13 +265,8 @@ impl ElectionRunner<'_> {
     }
 }
 
-fn inspector_of(replicas: &[Replica]) -> Inspector {
-    Inspector::new(
-        &replicas
-            .iter()
-            .map(|replica| replica.url.clone())
-            .collect::<Vec<_>>(),
-    )
+fn urls_of(replicas: &[Replica]) -> Vec<String> {
+    replicas.iter().map(|replica| replica.url.clone()).collect()
 }
 
 /// Returns the index of the replica that has this number in an [`Inspector`].

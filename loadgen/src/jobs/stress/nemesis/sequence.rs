@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use telegraft_cluster::local::LinkCut;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::stress::Situation;
 use telegraft_generator::driver::Limits;
@@ -14,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::{FaultId, Nemesis, POLL, RESTART_DELAY, Target, WRITE_BURST};
 use crate::check::interface::stall::StallDetector;
-use crate::faults::kind::{Action, CutStyle, PartitionShape, ReplicaSelector};
+use crate::faults::kind::{Action, PartitionShape, ReplicaSelector};
 use crate::faults::schedule::LEAD_IN;
 use crate::faults::targets::TargetPicker;
 use crate::jobs::stress::RunFailure;
@@ -420,6 +421,6 @@ fn stall_text(idle: Duration) -> String {
 fn silent_partition(shape: PartitionShape) -> Action {
     Action::Partition {
         shape,
-        style: CutStyle::Silent,
+        style: LinkCut::Silent,
     }
 }
