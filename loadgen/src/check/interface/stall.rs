@@ -141,6 +141,13 @@ impl StallDetector {
     }
 }
 
+/// Returns the index at which all logs end, if all `replicas` have responded and applied it.
+pub(crate) fn index_if_caught_up(statuses: &Statuses, replicas: usize) -> Option<u64> {
+    let log_end = statuses.values().map(|status| status.last_index).max()?;
+    let has_applied = |status: &Status| status.applied_index == log_end;
+    (statuses.len() == replicas && statuses.values().all(has_applied)).then_some(log_end)
+}
+
 /// Whether two polls show the same replicas, leaders, terms and applied indexes.
 fn is_same_state(before: &Statuses, after: &Statuses) -> bool {
     let state = |status: &Status| (status.leads(), status.term, status.applied_index);

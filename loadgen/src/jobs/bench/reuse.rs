@@ -23,6 +23,7 @@ use telegraft_generator::driver::telegraft::inspector::Inspector;
 use tokio::time::{sleep, timeout};
 
 use super::runner::{Runner, link_delay, passed_or_skipped};
+use crate::check::interface::stall::index_if_caught_up;
 use crate::jobs::run::{
     Audited, PlannedRun, Run, RunError, RunResult, SharedClusterRun, as_closed_loop,
 };
@@ -299,15 +300,7 @@ impl SharedCluster {
         let urls = self.launcher.urls();
         let inspector = Inspector::new(&urls);
         let waiting = async {
-            loop {
-                let statuses = inspector.statuses().await;
-                let log_end = statuses.values().map(|status| status.last_index).max();
-                let all_applied = statuses
-                    .values()
-                    .all(|status| Some(status.applied_index) == log_end);
-                if statuses.len() == urls.len() && all_applied {
-                    return;
-                }
+            while index_if_caught_up(&inspector.statuses().await, urls.len()).is_none() {
                 sleep(POLL).await;
             }
         };

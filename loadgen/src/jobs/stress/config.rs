@@ -62,11 +62,7 @@ pub(super) fn text(plan: &Plan, nonce: &str) -> String {
         name: "stress",
         nonce,
         stress: Stress {
-            system: if plan.job.system.file().is_some() {
-                Some(plan.job.system.name())
-            } else {
-                None
-            },
+            system: plan.job.system.file().map(|file| file.name.as_str()),
             replicas: plan.job.replicas,
             duration: duration_text(plan.job.duration),
             seed: plan.seed,

@@ -181,17 +181,9 @@ pub enum RunFailure {
     /// Clients did not end after the load.
     #[error("some clients did not finish their last operation")]
     ClientsHang,
-    /// A task has panicked.
-    #[error("{task} failed: {source}")]
-    Task {
-        /// What the task did.
-        task: &'static str,
-        /// How it ended.
-        source: JoinError,
-    },
-    /// A result file could not be written.
-    #[error(transparent)]
-    Results(#[from] ResultsError),
+    /// A task of the final reads has panicked.
+    #[error("the final reads failed: {0}")]
+    FinalReadsPanicked(#[source] JoinError),
 }
 
 impl From<RunFailure> for Reason {

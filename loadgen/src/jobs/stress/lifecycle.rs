@@ -129,10 +129,8 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
     let starting = context
         .machines
         .start(files::spec(&plan), None, &context.data_dir);
-    let Some(started) = stop.unless_stopped(starting).await else {
-        return Err(StressError::Interrupted);
-    };
-    let mut cluster = started?;
+    let started = stop.unless_stopped(starting).await;
+    let mut cluster = started.ok_or(StressError::Interrupted)??;
     let pauses =
         Pauses::watch().map_err(|error| JobError::in_run(&run_id)(LoadError::Thread(error)))?;
     let running = ActiveRun {
@@ -152,36 +150,33 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
     let is_data_wanted = !check.is_consistent()
         || !output.live.violations().is_empty()
         || !output.nemesis.crashes.is_empty()
-        || !output.failures.is_empty();
+        || !output.recovery.failures.is_empty();
     let hosts = cluster.hosts();
-    let mut kept = if hosts.is_empty() {
-        Some(KeptDirectories {
-            logs: context.data_dir.clone(),
-            data: context.data_dir.clone(),
-        })
-    } else {
-        None
-    };
+    let mut moved = None;
     if is_data_wanted {
         match cluster.keep_data() {
-            Ok(Some(data)) => {
-                // Local logs stay where they are. On hosts, they move with the data.
-                let logs = if hosts.is_empty() {
-                    context.data_dir.clone()
-                } else {
-                    data.clone()
-                };
-                kept = Some(KeptDirectories { logs, data });
-            }
-            Ok(None) => {}
+            Ok(directory) => moved = directory,
             Err(error) => {
                 let why = format!("the replicas' data is not kept: {error}");
-                output.failures.push(why.into());
+                output.recovery.failures.push(why.into());
             }
         }
     }
+    // Local logs stay where they are. On hosts, they move with the data.
+    let logs = if hosts.is_empty() {
+        Some(&context.data_dir)
+    } else {
+        moved.as_ref()
+    };
+    let kept = logs.map(|logs| KeptDirectories {
+        logs,
+        data: moved.as_ref().unwrap_or(logs),
+    });
     if let Err(error) = cluster.stop().await {
-        output.failures.push(format!("stopping: {error}").into());
+        output
+            .recovery
+            .failures
+            .push(format!("stopping: {error}").into());
     }
     let facts = RunFacts {
         plan: &plan,
@@ -192,10 +187,10 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
     };
     let (verdict, reasons) = facts.verdict(check);
     verdict::write(results, &verdict)?;
-    let mut events = [output.events.as_slice(), &output.leader_changes].concat();
+    let mut events = [output.events.as_slice(), &output.observed.leader_changes].concat();
     events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     results.append_events(&events)?;
-    results.append_cluster(&output.cluster_rows)?;
+    results.append_cluster(&output.observed.cluster_rows)?;
     let paused = pauses.between(output.window.from, output.window.to);
     // Write the rows last, so that a run with rows has all its files.
     rows::write(results, &facts, &verdict, paused)?;
@@ -204,7 +199,7 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
         // Nothing needs the replicas' data any more.
         let _ = fs::remove_dir_all(&context.data_dir);
     }
-    let mut summary = summary::text(&facts, &verdict, &reasons, results.path(), kept.as_ref());
+    let mut summary = summary::text(&facts, &verdict, &reasons, results.path(), kept);
     if !paused.is_zero() {
         let pause = Cause::Pause(paused.as_secs_f64());
         summary.push('\n');

@@ -10,8 +10,7 @@ use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::{Targets, counted};
 use telegraft_generator::driver::telegraft::call::{Caller, Keys};
 use telegraft_generator::driver::telegraft::connections::Connections;
-use telegraft_generator::driver::telegraft::inspector::Inspector;
-use telegraft_generator::driver::telegraft::routes::{Routes, RoutesError};
+use telegraft_generator::driver::telegraft::routes::Routes;
 use telegraft_generator::engine::collect::{Collected, Collector};
 use telegraft_generator::engine::recorder::{Recorder, Window};
 use telegraft_generator::engine::{SECONDS_CAPACITY, Stop};
@@ -57,25 +56,13 @@ pub(super) struct StressOutput {
     pub(super) is_interrupted: bool,
     /// The faults and their ends, in order.
     pub(super) events: Vec<EventRow>,
-    /// The CPU time of the replicas in the window, in seconds. For a killed replica, the time since
-    /// the last poll is missing, which is at most 0.2 s.
-    pub(super) cluster_cpu_s: f64,
-    pub(super) collected: Collected,
+    pub(super) observed: Observed,
+    pub(super) recovery: Recovery,
     pub(super) window: Window,
     pub(super) began: SystemTime,
-    /// The CPU time of this process in the window, in seconds.
-    pub(super) generator_cpu_s: f64,
     pub(super) links: LinkCounts,
     pub(super) cuts_counted: bool,
     pub(super) live: Arc<LiveState>,
-    /// The changes of the leader.
-    pub(super) leader_changes: Vec<EventRow>,
-    /// The state of each replica in each second.
-    pub(super) cluster_rows: Vec<ClusterRow>,
-    /// How long the replicas took to recover after the faults.
-    pub(super) recovery_time: Option<Duration>,
-    /// What failed, apart from consistency violations.
-    pub(super) failures: Vec<Reason>,
 }
 
 /// The clocks when the load begins.
@@ -112,25 +99,30 @@ struct Load {
     start: LoadStart,
     world: Arc<StressWorld>,
     readers: Readers,
-    inspector: Inspector,
     /// Ends the tasks that watch the load, once the clients have ended.
     clients_done: Stop,
 }
 
 /// What the collector and the monitor have recorded during the load.
-struct Observed {
-    collected: Collected,
-    leader_changes: Vec<EventRow>,
-    cluster_rows: Vec<ClusterRow>,
+pub(super) struct Observed {
+    pub(super) collected: Collected,
+    /// The changes of the leader.
+    pub(super) leader_changes: Vec<EventRow>,
+    /// The state of each replica in each second.
+    pub(super) cluster_rows: Vec<ClusterRow>,
 }
 
 /// What is known once the faults are healed and the clients have ended.
-struct Recovery {
-    failures: Vec<RunFailure>,
+pub(super) struct Recovery {
+    /// What failed, apart from consistency violations. The later steps of the run add theirs.
+    pub(super) failures: Vec<Reason>,
     /// How long the replicas took to catch up, if they did.
-    recovery_time: Option<Duration>,
-    cluster_cpu_s: f64,
-    generator_cpu_s: f64,
+    pub(super) time: Option<Duration>,
+    /// The CPU time of the replicas in the window, in seconds. For a killed replica, the time since
+    /// the last poll is missing, which is at most 0.2 s.
+    pub(super) cluster_cpu_s: f64,
+    /// The CPU time of this process in the window, in seconds.
+    pub(super) generator_cpu_s: f64,
 }
 
 /// A run that has begun, with the handles that all its steps use.
@@ -147,9 +139,7 @@ impl ActiveRun<'_> {
         &self,
         cluster: &mut dyn Launcher,
     ) -> Result<(StressOutput, Verdict), StressError> {
-        let Some(output) = self.load(cluster).await? else {
-            return Err(StressError::Interrupted);
-        };
+        let output = self.load(cluster).await?;
         let path = &files::history(self.plan, &self.context.results);
         let finished = self.journal.finish();
         finished.map_err(ResultsError::io("write", path))?;
@@ -167,15 +157,12 @@ impl ActiveRun<'_> {
     }
 
     /// Loads the cluster while the nemesis carries out the schedule. Then waits until the replicas
-    /// have recovered, and reads everything. Returns `None` if the run was interrupted before the
-    /// load.
-    async fn load(&self, cluster: &mut dyn Launcher) -> Result<Option<StressOutput>, RunFailure> {
+    /// have recovered, and reads everything.
+    async fn load(&self, cluster: &mut dyn Launcher) -> Result<StressOutput, StressError> {
         let job = &self.plan.job;
         let run_id = files::run_id(self.plan);
         let urls = cluster.urls();
-        let Some(mut accounts) = self.set_up_accounts(&urls).await? else {
-            return Ok(None);
-        };
+        let mut accounts = self.set_up_accounts(&urls).await?;
         let start = LoadStart::now(cluster, job.duration);
         let hlog = self
             .context
@@ -190,7 +177,6 @@ impl ActiveRun<'_> {
             &self.journal,
             &accounts,
         )?;
-        let inspector = Inspector::new(&urls);
         let sessions = std::mem::take(&mut accounts.sessions);
         let world = Arc::new(self.new_world(accounts, &readers.live, start.window));
         let mut clients = start_clients(&world, &readers.connections, &urls, &sessions)?;
@@ -205,28 +191,25 @@ impl ActiveRun<'_> {
             start,
             world,
             readers,
-            inspector,
             clients_done: Stop::default(),
         };
         let mut nemesis = self.new_nemesis(cluster, &load);
         let injecting = self.inject_and_recover(&load, &mut nemesis, &mut clients);
         let (mut recovery, observed) = self.observe(&load, collector, injecting).await?;
         if self.context.stop.is_stopped() {
-            recovery.recovery_time = None;
+            recovery.time = None;
         }
-        if recovery.recovery_time.is_some() {
+        if recovery.time.is_some() {
             let reading = self.read_everything(&load, &mut nemesis, listeners, &no_more_messages);
             if let Err(failure) = reading.await {
-                recovery.failures.push(failure);
+                recovery.failures.push(failure.into());
             }
         }
-        Ok(Some(
-            self.gather_output(&load, nemesis, recovery, observed).await,
-        ))
+        Ok(self.gather_output(&load, nemesis, recovery, observed).await)
     }
 
-    /// Creates the users, rooms and sessions. Returns `None` if the run is interrupted first.
-    async fn set_up_accounts(&self, urls: &[String]) -> Result<Option<Accounts>, RunFailure> {
+    /// Creates the users, rooms and sessions.
+    async fn set_up_accounts(&self, urls: &[String]) -> Result<Accounts, StressError> {
         let job = &self.plan.job;
         self.progress.phase("setting up users, rooms and sessions");
         let setting_up = set_up(
@@ -238,7 +221,8 @@ impl ActiveRun<'_> {
             &self.journal,
         );
         let accounts = self.context.stop.unless_stopped(setting_up).await;
-        Ok(accounts.transpose()?)
+        let accounts = accounts.ok_or(StressError::Interrupted)?;
+        Ok(accounts.map_err(RunFailure::SetUp)?)
     }
 
     fn new_world(&self, accounts: Accounts, live: &Arc<LiveState>, window: Window) -> StressWorld {
@@ -274,7 +258,7 @@ impl ActiveRun<'_> {
         let from = load.start.window.from;
         Nemesis {
             injector: Injector::new(cluster, &load.run_id, from).with_observer(observer),
-            inspector: load.inspector.clone(),
+            inspector: load.readers.inspector.clone(),
             live: Arc::clone(&world.live),
             readers: load.readers.clone(),
             stop: Stop::clone(&self.context.stop),
@@ -319,23 +303,18 @@ impl ActiveRun<'_> {
         let faults_ended = Instant::now();
         let limit = RECOVERY_TIMEOUT * nemesis.slowness;
         let healing = async {
-            load.readers
-                .wait_until_settled(&load.inspector, limit)
-                .await?;
+            load.readers.wait_until_settled(limit).await?;
             Ok(faults_ended.elapsed())
         };
         let healing = self.unless_crashed(&*nemesis.injector.cluster, healing);
         let ((), (), healed) = tokio::join!(reporting, last_operations, healing);
-        let recovery_time = match healed {
-            Ok(time) => time,
-            Err(failure) => {
-                failures.push(failure);
-                None
-            }
-        };
+        let time = healed.unwrap_or_else(|failure| {
+            failures.push(failure);
+            None
+        });
         Recovery {
-            failures,
-            recovery_time,
+            failures: failures.into_iter().map(Reason::from).collect(),
+            time,
             cluster_cpu_s,
             generator_cpu_s,
         }
@@ -348,13 +327,12 @@ impl ActiveRun<'_> {
         load: &Load,
         collector: Collector,
         injecting: impl Future<Output = Recovery>,
-    ) -> Result<(Recovery, Observed), RunFailure> {
+    ) -> Result<(Recovery, Observed), ResultsError> {
         let from = load.start.window.from;
         // The monitor needs its own task, because the nemesis blocks this one during requests to
         // hosts.
         let mut watching = JoinSet::new();
         watching.spawn(watch(
-            load.inspector.clone(),
             load.readers.clone(),
             load.run_id.clone(),
             from,
@@ -397,18 +375,16 @@ impl ActiveRun<'_> {
         listeners: JoinSet<()>,
         no_more_messages: &Stop,
     ) -> Result<(), RunFailure> {
-        let Load {
-            readers, inspector, ..
-        } = load;
+        let readers = &load.readers;
         let slowness = nemesis.slowness;
         let reading = async {
             // The clients' last operations may have come after the recovery, so wait for these,
             // too.
             let index = readers
-                .wait_until_settled(inspector, RECOVERY_TIMEOUT * slowness)
+                .wait_until_settled(RECOVERY_TIMEOUT * slowness)
                 .await?;
             self.progress.phase("reading all messages");
-            readers.read_all(inspector, index, slowness).await?;
+            readers.read_all(index, slowness).await?;
             nemesis.state.note_final_reads();
             no_more_messages.stop();
             let ended = timeout(LISTENER_DRAIN_TIMEOUT, listeners.join_all()).await;
@@ -424,23 +400,20 @@ impl ActiveRun<'_> {
         &self,
         load: &Load,
         nemesis: Nemesis<'_>,
-        recovery: Recovery,
+        mut recovery: Recovery,
         observed: Observed,
     ) -> StressOutput {
         let world = &load.world;
-        let mut failures: Vec<_> = recovery.failures.into_iter().map(Reason::from).collect();
         if world.promises.has(Promise::Metrics) {
             let replicas = (1..=self.plan.job.replicas as u64).collect();
-            count_checkpoints(&load.inspector, &world.live, replicas).await;
+            count_checkpoints(&nemesis.inspector, &world.live, replicas).await;
         }
         let cluster = nemesis.injector.cluster;
-        let died = cluster
-            .exited_replicas()
-            .into_iter()
-            .map(|(_, message)| Reason::from(message));
-        failures.extend(died);
+        for (_, message) in cluster.exited_replicas() {
+            recovery.failures.push(message.into());
+        }
         let links = cluster.link_counts().unwrap_or_else(|error| {
-            failures.push(error.to_string().into());
+            recovery.failures.push(error.to_string().into());
             LinkCounts::default()
         });
         StressOutput {
@@ -449,16 +422,11 @@ impl ActiveRun<'_> {
             cuts_counted: cluster.counts_cuts(),
             nemesis: nemesis.state,
             events: nemesis.injector.events,
-            cluster_cpu_s: recovery.cluster_cpu_s,
-            collected: observed.collected,
+            observed,
+            recovery,
             window: load.start.window.until(&world.load_ended),
             began: load.start.began,
-            generator_cpu_s: recovery.generator_cpu_s,
             live: Arc::clone(&world.live),
-            leader_changes: observed.leader_changes,
-            cluster_rows: observed.cluster_rows,
-            recovery_time: recovery.recovery_time,
-            failures,
         }
     }
 
@@ -488,7 +456,7 @@ fn start_clients(
     connections: &Connections,
     urls: &[String],
     sessions: &[Option<Keys>],
-) -> Result<JoinSet<()>, RoutesError> {
+) -> Result<JoinSet<()>, RunFailure> {
     let routes = [Targets::Leader, Targets::Any, Targets::RoundRobin];
     let routes = routes.map(|targets| Routes::new(urls, targets).map(Arc::new));
     let routes = routes.into_iter().collect::<Result<Vec<_>, _>>()?;

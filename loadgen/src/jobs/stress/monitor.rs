@@ -27,13 +27,13 @@ const MAX_SECONDS: u32 = 3600;
 /// Polls the replicas until `stop`. Puts the leader into the live state, and writes digests into
 /// the history. Returns the changes of the leader, and the state of each replica in each second.
 pub(super) async fn watch(
-    inspector: Inspector,
     readers: Readers,
     run_id: String,
     from: Instant,
     stop: Stop,
 ) -> (Vec<EventRow>, Vec<ClusterRow>) {
     let live = &readers.live;
+    let inspector = &readers.inspector;
     let promises = readers.promises;
     let mut ticks = interval(POLL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -74,11 +74,11 @@ pub(super) async fn watch(
             last_term = Some(term);
         }
         if promises.has(Promise::Metrics) {
-            count_checkpoints(&inspector, live, statuses.keys().copied().collect()).await;
+            count_checkpoints(inspector, live, statuses.keys().copied().collect()).await;
         }
         polls += 1;
         if promises.has(Promise::Digest) && polls.is_multiple_of(POLLS_PER_DIGEST) {
-            record_digests(&inspector, &readers.journal, &statuses).await;
+            record_digests(inspector, &readers.journal, &statuses).await;
         }
     }
     (leader_changes, cluster_rows)

@@ -101,13 +101,13 @@ pub(super) fn write(
 ) -> Result<(), ResultsError> {
     let mut log = results.create_total_hlog(facts.run_id, facts.output.began)?;
     for kind in kinds(facts.plan) {
-        let counts = &facts.output.collected.total[kind.index()];
+        let counts = &facts.output.observed.collected.total[kind.index()];
         let length = facts.output.window.length();
         collect::write(&mut log, kind, Duration::ZERO, length, counts)?;
     }
     log.finish()?;
-    results.append_intervals(&facts.output.collected.rows)?;
-    let total = &facts.output.collected.total;
+    results.append_intervals(&facts.output.observed.collected.rows)?;
+    let total = &facts.output.observed.collected.total;
     let rows = kinds(facts.plan)
         .into_iter()
         .map(|kind| facts.row(Operation::Kind(kind), &total[kind.index()], verdict))
@@ -166,8 +166,8 @@ impl RunFacts<'_> {
             trial: 1,
             seed: self.plan.seed,
             started_at: utc::rfc3339(self.output.began),
-            generator_cpu_cores: self.output.generator_cpu_s.max(0.0) / seconds,
-            cluster_cpu_cores: self.output.cluster_cpu_s.max(0.0) / seconds,
+            generator_cpu_cores: self.output.recovery.generator_cpu_s.max(0.0) / seconds,
+            cluster_cpu_cores: self.output.recovery.cluster_cpu_s.max(0.0) / seconds,
             audit: verdict.audit(),
             verdict: verdict.run_verdict().into(),
             steady: "not judged: faults".into(),

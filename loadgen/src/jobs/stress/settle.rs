@@ -21,7 +21,7 @@ use super::pages::{self, ReadOutcome};
 use super::single_attempt_limits;
 use super::world::Accounts;
 use super::{ReadError, RunFailure};
-use crate::check::interface::stall::StallDetector;
+use crate::check::interface::stall::{StallDetector, index_if_caught_up};
 
 /// How long the replicas may show no progress after the faults. A replica that was down may have to
 /// replay the whole run.
@@ -45,6 +45,7 @@ pub(super) struct Readers {
     pub(super) promises: Promises,
     pub(super) connections: Connections,
     pub(super) routes: Arc<Routes>,
+    pub(super) inspector: Inspector,
     pub(super) journal: Arc<Journal>,
     pub(super) live: Arc<LiveState>,
     pub(super) nonce: String,
@@ -97,6 +98,7 @@ impl Readers {
             promises,
             connections: Connections::default(),
             routes: Arc::new(Routes::new(urls, Targets::Any)?),
+            inspector: Inspector::new(urls),
             journal: Arc::clone(journal),
             live: Arc::default(),
             nonce: nonce.to_owned(),
@@ -123,36 +125,31 @@ impl Readers {
     /// replica.
     pub(super) async fn wait_until_settled(
         &self,
-        inspector: &Inspector,
         stall_timeout: Duration,
     ) -> Result<u64, RunFailure> {
-        let ids: Vec<_> = (1..=inspector.replicas()).collect();
+        let ids: Vec<_> = (1..=self.inspector.replicas()).collect();
         let mut stall_detector = StallDetector::new(stall_timeout);
         let mut previous_index = None;
         loop {
-            let statuses = inspector.statuses().await;
-            let log_end = statuses.values().map(|status| status.last_index).max();
-            let caught_up = leader(&statuses).is_some()
-                && statuses.len() == ids.len()
-                && statuses
-                    .values()
-                    .all(|status| Some(status.applied_index) == log_end);
+            let statuses = self.inspector.statuses().await;
+            let index = leader(&statuses).and(index_if_caught_up(&statuses, ids.len()));
             // Require this twice with the same index: a write may still be in a mailbox and in no
             // log.
-            if caught_up
-                && previous_index == log_end
-                && let Some(log_end) = log_end
+            if index == previous_index
+                && let Some(index) = index
             {
-                return Ok(log_end);
+                return Ok(index);
             }
-            previous_index = if caught_up { log_end } else { None };
+            previous_index = index;
             if stall_detector.has_stalled(&statuses) {
                 let waited_s = stall_detector.began.elapsed().as_secs();
                 let headline = format!("the cluster did not recover within {waited_s} s:");
                 let reason = stall_detector.explain(&headline, &statuses, &ids);
                 return Err(RunFailure::Stalled(reason));
             }
-            if !caught_up && let Some((id, term)) = stall_detector.leader_to_read(&statuses) {
+            if index.is_none()
+                && let Some((id, term)) = stall_detector.leader_to_read(&statuses)
+            {
                 // The page begins after the end of the room, so it is empty.
                 let has_read = self
                     .read_room_after(id, self.rooms[0], 1 << 30, COMMIT_READ_LIMITS)
@@ -168,12 +165,7 @@ impl Readers {
     ///
     /// # Errors
     /// When a replica does not answer.
-    pub(super) async fn read_all(
-        &self,
-        inspector: &Inspector,
-        index: u64,
-        slowness: u32,
-    ) -> Result<(), RunFailure> {
+    pub(super) async fn read_all(&self, index: u64, slowness: u32) -> Result<(), RunFailure> {
         let mut tasks = JoinSet::new();
         for (consistency, promise) in [
             (Consistency::Local, Promise::LocalReads),
@@ -198,23 +190,19 @@ impl Readers {
         }
         if !self.promises.has(Promise::AnyReplica) {
             let readers = self.clone();
-            let inspector = inspector.clone();
             tasks.spawn(async move {
-                let read = || readers.read_from_leader(&inspector);
+                let read = || readers.read_from_leader();
                 retry_during_elections(slowness, Trouble::is_transient, read).await
             });
         }
         while let Some(read) = tasks.join_next().await {
-            read.map_err(|source| RunFailure::Task {
-                task: "the final reads",
-                source,
-            })??;
+            read.map_err(RunFailure::FinalReadsPanicked)??;
         }
         if !self.promises.has(Promise::Digest) {
             return Ok(());
         }
         let ids: Vec<u64> = (1..=self.routes.count() as u64).collect();
-        let digests = inspector.digests(ids.clone(), index).await;
+        let digests = self.inspector.digests(ids.clone(), index).await;
         for (id, response) in &digests {
             self.journal.digest(*id, response.index, &response.digest);
         }
@@ -225,8 +213,8 @@ impl Readers {
     }
 
     /// Reads everything from the leader.
-    async fn read_from_leader(&self, inspector: &Inspector) -> Result<(), RunFailure> {
-        let number = match leader(&inspector.statuses().await) {
+    async fn read_from_leader(&self) -> Result<(), RunFailure> {
+        let number = match leader(&self.inspector.statuses().await) {
             Some((number, _term)) => number,
             None => 1,
         };

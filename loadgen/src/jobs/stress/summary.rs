@@ -1,7 +1,7 @@
 //! The summary that is printed at the end of a run.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use telegraft_formats::results::stress::{Judgement, StressVerdict};
 use telegraft_formats::systems::Promise;
@@ -23,9 +23,9 @@ const MAX_REASONS: usize = 10;
 const COLUMNS: usize = 80;
 
 /// The directories with the replicas' logs and data, which stay if the run went wrong.
-pub(super) struct KeptDirectories {
-    pub(super) logs: PathBuf,
-    pub(super) data: PathBuf,
+pub(super) struct KeptDirectories<'a> {
+    pub(super) logs: &'a Path,
+    pub(super) data: &'a Path,
 }
 
 /// Returns the text of the summary. `reasons` are those of the verdict.
@@ -34,7 +34,7 @@ pub(super) fn text(
     verdict: &StressVerdict,
     reasons: &[Reason],
     directory: &Path,
-    kept: Option<&KeptDirectories>,
+    kept: Option<KeptDirectories<'_>>,
 ) -> String {
     let plan = facts.plan;
     let mut lines = vec![wrapped("", &headline(verdict, plan))];
@@ -86,7 +86,7 @@ pub(super) fn text(
     });
     lines.push(field("Faults", &faults.collect::<Vec<_>>().join(", ")));
     if verdict.replicas > 1 {
-        let text = match facts.output.leader_changes.len() {
+        let text = match facts.output.observed.leader_changes.len() {
             0 => "none seen, so this run says nothing about failover".to_owned(),
             count => format!("{count} seen"),
         };

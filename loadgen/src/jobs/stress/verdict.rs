@@ -49,7 +49,7 @@ impl RunFacts<'_> {
             }
         }
         let is_violated = !check.is_consistent() || !wrong_responses.is_empty();
-        let has_failed = !output.failures.is_empty() || !output.nemesis.crashes.is_empty();
+        let has_failed = !output.recovery.failures.is_empty() || !output.nemesis.crashes.is_empty();
         let is_incomplete = !ineffective.is_empty() || !untested.is_empty();
         let judgement = Judgement::of(
             is_violated,
@@ -65,7 +65,7 @@ impl RunFacts<'_> {
             .take(MAX_DRAWN)
             .chain(wrong_responses.examples().iter().cloned())
             .chain(output.nemesis.crashes.iter().cloned().map(Reason::from))
-            .chain(output.failures.iter().cloned())
+            .chain(output.recovery.failures.iter().cloned())
             .chain(ineffective.chain(untested).map(Reason::from))
             .collect();
         let texts = |reasons: &[Reason]| reasons.iter().map(Reason::to_string).collect();
@@ -93,9 +93,9 @@ impl RunFacts<'_> {
             skipped: self.plan.skipped.clone(),
             passed_over: output.nemesis.notes.clone(),
             link_totals: output.links.into(),
-            heal_ms: output.recovery_time.map(|time| time.as_secs_f64() * 1e3),
+            heal_ms: output.recovery.time.map(|time| time.as_secs_f64() * 1e3),
             deaths: output.nemesis.crashes.clone(),
-            failures: texts(&output.failures),
+            failures: texts(&output.recovery.failures),
             wrong_answers: wrong_responses.count(),
             wrong_examples: texts(wrong_responses.examples()),
             retries: output.live.retries.load(Ordering::Relaxed),

@@ -129,8 +129,9 @@ fn ids_text(ids: &[NodeId]) -> String {
 impl Harness {
     pub(super) fn new(cluster: LocalCluster, clients: Clients, pace: Pace) -> Harness {
         let replicas = cluster.replicas().into_iter();
-        let inspectors =
-            replicas.map(|replica| (replica.id, Inspector::new(slice::from_ref(&replica.url))));
+        let inspectors: BTreeMap<_, _> = replicas
+            .map(|replica| (replica.id, Inspector::new(slice::from_ref(&replica.url))))
+            .collect();
         let mut harness = Harness {
             observed: ObservedStatus::default(),
             pace,
@@ -142,12 +143,8 @@ impl Harness {
             steps: Vec::new(),
             clients,
             pending_sends: JoinSet::new(),
-            inspectors: inspectors.collect(),
-            linked: cluster
-                .replicas()
-                .iter()
-                .map(|replica| replica.id)
-                .collect(),
+            linked: inspectors.keys().copied().collect(),
+            inspectors,
             cluster,
             down: BTreeSet::new(),
             paused: BTreeSet::new(),
@@ -523,21 +520,12 @@ impl Harness {
             }
             other => other,
         })?;
-        let urls: Vec<String> = self
-            .cluster
-            .replicas()
-            .into_iter()
-            .map(|replica| replica.url)
-            .collect();
-        let inspector = Inspector::new(&urls);
         let readers = self.clients.readers.clone();
         let slowness = self.pace.recovery_timeout_factor();
         let stall_timeout = self.stall_timeout;
         let reading = async {
-            let index = readers
-                .wait_until_settled(&inspector, stall_timeout)
-                .await?;
-            readers.read_all(&inspector, index, slowness).await
+            let index = readers.wait_until_settled(stall_timeout).await?;
+            readers.read_all(index, slowness).await
         };
         tokio::select! {
             read = reading => read?,

@@ -39,6 +39,8 @@ use crate::jobs::{DATA, new_nonce, result_dir, system_files};
 pub(in crate::jobs) const ALL_SITUATIONS_NAME: &str = "all";
 /// The size of the cluster for most situations.
 const DEFAULT_REPLICAS: usize = 3;
+/// The subdirectory with the history of each attempt.
+const HISTORY: &str = "history";
 /// The scripts draw no random faults, so the seed has no effect.
 const LINKS: Links = Links::Faulty { seed: 0 };
 
@@ -146,12 +148,12 @@ pub fn run<'a>(
             None => result_dir(job.out.as_deref(), "situations")?,
         };
         system_files::copy(&[system], &results)?;
-        let history_dir = results.path().join("history");
+        let history_dir = results.path().join(HISTORY);
         let data_dir = results.path().join(DATA);
         for path in [&history_dir, &data_dir] {
             fs::create_dir_all(path).map_err(ResultsError::io("make", path))?;
         }
-        let mut runner = SituationRunner::new(request, new_nonce()?, history_dir, data_dir.clone());
+        let mut runner = SituationRunner::new(request, new_nonce()?, results.path());
         let running = async {
             runner.measure_pace().await?;
             for script in request.unfinished_scripts(&finished) {

@@ -19,7 +19,8 @@ use super::harness::{Harness, ScriptError, ScriptResult};
 use super::observed_status::Pace;
 use super::report::{Outcome, SituationResult};
 use super::scripts::Script;
-use super::{DEFAULT_REPLICAS, LINKS, Request};
+use super::{DEFAULT_REPLICAS, HISTORY, LINKS, Request};
+use crate::jobs::DATA;
 use crate::jobs::stress::StressError;
 use crate::jobs::stress::journal::Journal;
 use crate::jobs::stress::sequence::Actions as _;
@@ -42,25 +43,19 @@ struct AttemptPaths {
 pub(super) struct SituationRunner<'a> {
     request: &'a Request,
     nonce: String,
-    history_dir: PathBuf,
-    data_dir: PathBuf,
+    /// The result directory.
+    directory: &'a Path,
     pace: Pace,
     /// Whether the program has stalled for the whole timeout in a situation that went wrong.
     has_failed_by_stall: bool,
 }
 
 impl<'a> SituationRunner<'a> {
-    pub(super) fn new(
-        request: &'a Request,
-        nonce: String,
-        history_dir: PathBuf,
-        data_dir: PathBuf,
-    ) -> Self {
+    pub(super) fn new(request: &'a Request, nonce: String, directory: &'a Path) -> Self {
         SituationRunner {
             request,
             nonce,
-            history_dir,
-            data_dir,
+            directory,
             pace: Pace::new(Pace::ASSUMED_ELECTION_TIME),
             has_failed_by_stall: false,
         }
@@ -68,8 +63,8 @@ impl<'a> SituationRunner<'a> {
 
     fn attempt_paths(&self, name: &str) -> AttemptPaths {
         AttemptPaths {
-            history: self.history_dir.join(format!("{name}.jsonl")),
-            data: self.data_dir.join(name),
+            history: self.directory.join(HISTORY).join(format!("{name}.jsonl")),
+            data: self.directory.join(DATA).join(name),
         }
     }
 
