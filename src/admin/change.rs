@@ -56,6 +56,16 @@ pub(super) enum Retry {
 }
 
 impl Change {
+    /// Adds a new replica as a learner.
+    pub(super) fn add_learner(id: u64, peer: String) -> Change {
+        let wanted = MemberWanted {
+            peer,
+            voter: false,
+            replaces: None,
+        };
+        Change::PutNew { id, wanted }
+    }
+
     /// Makes the change, and retries until `timeout`. `on_retry` gets the error of each attempt
     /// that is retried.
     pub(super) async fn make(

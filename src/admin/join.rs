@@ -106,19 +106,7 @@ pub(crate) async fn add(
     let peer = new.address(status, id)?;
     check_conflicts(status, id, &peer, replaced)?;
     let old = replaced.map(|old| super::member(status, old)).transpose()?;
-    let learner = MemberWanted {
-        peer: peer.clone(),
-        voter: false,
-        replaces: None,
-    };
-    let added = make_change(
-        remote,
-        Change::PutNew {
-            id,
-            wanted: learner,
-        },
-    )
-    .await;
+    let added = make_change(remote, Change::add_learner(id, peer.clone())).await;
     added.map_err(|reason| match old {
         Some(old) if old.peer == peer && reason.is("change-refused") => Failure::failed(format!(
             "{reason}. Stop replica {0} first. If it is stopped, run `telegraft admin remove {0}`, and then add the new one",

@@ -208,12 +208,7 @@ async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Ex
         }
         Command::AddLearner { id, peer } => {
             join::check_conflicts(status, id, &peer, None)?;
-            let wanted = MemberWanted {
-                peer,
-                voter: false,
-                replaces: None,
-            };
-            make_change(remote, Change::PutNew { id, wanted }).await?;
+            make_change(remote, Change::add_learner(id, peer)).await?;
             format!("Replica {id} is a learner.")
         }
         Command::Promote { id } => {

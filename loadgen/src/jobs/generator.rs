@@ -117,12 +117,8 @@ impl JobContext {
         let interrupt_hosts = Arc::clone(hosts);
         let mut working = Box::pin(blocking(move || {
             prepare_remote_generators(&task_hosts, task.testbed.as_ref(), &recordings)?;
-            for RecordingUpload {
-                local_path,
-                remote_path,
-            } in recordings
-            {
-                task_hosts.upload(generator, &local_path, &remote_path)?;
+            for recording in recordings {
+                task_hosts.upload(generator, &recording.local_path, &recording.remote_path)?;
             }
             task_hosts.ask(generator, Request::Generate(json(task)))
         }));
@@ -217,9 +213,7 @@ fn execute(hosts: Arc<Hosts>, stop: Stop, directory: &Path, task: Value) -> Resu
                 Delegation::Bench(work) => {
                     json(work.execute_on_generator(&load_suite()?, &context).await?)
                 }
-                Delegation::FindMax(work) => {
-                    json(work.execute_on_generator(load_suite()?, &context).await?)
-                }
+                Delegation::FindMax(work) => json(work.execute(load_suite()?, &context).await?),
                 Delegation::Stress(work) => json(work.execute(&context).await?),
             })
         });

@@ -22,9 +22,7 @@ pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<PreparedSuite, J
     // Prepare the machines first, so that a missing host or program leaves no empty result
     // directory.
     let (machines, mut installed) = programs::prepare(job, &mut plan, stop).await?;
-    if let Some(baseline) = baseline {
-        installed.push(baseline);
-    }
+    installed.extend(baseline);
 
     let mut context = JobContext::create(
         machines,

@@ -36,24 +36,19 @@ impl Leftovers {
         let mut run_dirs = Vec::new();
         let mut probe_files = Vec::new();
         // Do not follow symbolic links: a run makes none.
-        if !is_directory(&data_dir)? {
-            return Ok(Leftovers {
-                data_dir,
-                run_dirs,
-                probe_files,
-            });
-        }
-        for entry in fs::read_dir(&data_dir).map_err(ResultsError::io("read", &data_dir))? {
-            let entry = entry.map_err(ResultsError::io("read", &data_dir))?;
-            if is_probe(&entry).map_err(ResultsError::io("inspect", &entry.path()))? {
-                probe_files.push(entry.path());
+        if is_directory(&data_dir)? {
+            for entry in fs::read_dir(&data_dir).map_err(ResultsError::io("read", &data_dir))? {
+                let entry = entry.map_err(ResultsError::io("read", &data_dir))?;
+                if is_probe(&entry).map_err(ResultsError::io("inspect", &entry.path()))? {
+                    probe_files.push(entry.path());
+                }
             }
-        }
-        for run in killed {
-            let path = data_dir.join(run);
-            if is_directory(&path)? {
-                check_run(&path)?;
-                run_dirs.push(path);
+            for run in killed {
+                let path = data_dir.join(run);
+                if is_directory(&path)? {
+                    check_run(&path)?;
+                    run_dirs.push(path);
+                }
             }
         }
         Ok(Leftovers {

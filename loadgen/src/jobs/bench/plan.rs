@@ -146,10 +146,11 @@ impl Plan {
 
     /// Returns the suite without the trials that a precision may add.
     fn shortest_suite(&self) -> Suite {
-        match self.rounds {
-            Some(rounds) => rounds.shortest(&self.suite),
-            None => self.suite.clone(),
+        let mut suite = self.suite.clone();
+        if let Some(rounds) = self.rounds {
+            suite.set_trials(rounds.min_trials);
         }
+        suite
     }
 }
 

@@ -45,8 +45,7 @@ pub(super) async fn interrupted_suite(
     checks::validate_runs(job, &plan.runs)?;
     lengths::fit_to_recordings(&mut plan, &job.overrides)?;
 
-    let stored = StoredRuns::read(directory, &plan, job).map_err(resume_error)?;
-    plan.finished.clone_from(&stored.finished);
+    let stored = StoredRuns::read(directory, &mut plan, job).map_err(resume_error)?;
     check_comparability(&plan, job, &stored.results)
         .await
         .map_err(resume_error)?;
@@ -67,9 +66,7 @@ pub(super) async fn interrupted_suite(
         if !plan.finished.is_empty() {
             system_files::expect_recorded_builds(&context, &user_systems, &plan.finished)?;
         }
-        if let Some(baseline) = baseline {
-            installed.push(baseline);
-        }
+        installed.extend(baseline);
         let probed = context.probe(&job.build, plan.measured_time()).await?;
         record_environment(&context.results, &probed, &plan)?;
         record_hosts(&context, &plan)?;
@@ -231,14 +228,13 @@ fn latest_environment(results: &ResultDir) -> Result<Environment, ResultsError> 
 struct StoredRuns {
     results: ResultDir,
     recorded: Recorded,
-    /// The ids of the runs that are finished already.
-    finished: BTreeSet<String>,
     /// The runs without an audit that the user wants to repeat.
     unaudited: Vec<FailureRow>,
 }
 
 impl StoredRuns {
-    fn read(directory: &Path, plan: &Plan, job: &Job) -> Result<StoredRuns, ResumeError> {
+    /// Reads the runs, and marks the finished ones in the `plan`.
+    fn read(directory: &Path, plan: &mut Plan, job: &Job) -> Result<StoredRuns, ResumeError> {
         let results = ResultDir::open_to_write(directory)?;
         let planned = &plan.ids_left();
         let unaudited = if job.repeat_unaudited {
@@ -252,13 +248,13 @@ impl StoredRuns {
             problems,
             suite: directory.join(SUITE_FILE),
         })?;
-        let mut finished = recorded.whole().clone();
+        plan.finished.clone_from(recorded.whole());
         let violations = failures::recorded(&results, FailureKind::Violation)?;
-        finished.extend(violations.into_iter().map(|row| row.run_id));
+        plan.finished
+            .extend(violations.into_iter().map(|row| row.run_id));
         Ok(StoredRuns {
             results,
             recorded,
-            finished,
             unaudited,
         })
     }
@@ -274,7 +270,6 @@ impl StoredRuns {
         let StoredRuns {
             results,
             recorded,
-            finished,
             unaudited,
         } = self;
         if missing.is_empty() {
@@ -286,7 +281,7 @@ impl StoredRuns {
         let failed = errors.into_iter().map(|row| row.run_id);
         repeated.extend(failed.filter(|run| missing.contains(run)));
         let mut killed = missing.clone();
-        if plan.options.preheat.is_some() && !finished.is_empty() {
+        if plan.options.preheat.is_some() && !plan.finished.is_empty() {
             let shared =
                 reuse::runs_on_killed_clusters(&plan.runs, missing, &failed_audits(&results)?);
             killed.extend(shared.iter().map(|run| run.id.clone()));

@@ -63,13 +63,6 @@ impl Rounds {
         })
     }
 
-    /// Returns the suite with the minimum number of trials.
-    pub(super) fn shortest(self, suite: &Suite) -> Suite {
-        let mut suite = suite.clone();
-        suite.set_trials(self.min_trials);
-        suite
-    }
-
     pub(super) fn describe(self) -> String {
         if self.min_trials == self.max_trials {
             return format!(

@@ -462,20 +462,12 @@ pub(in crate::jobs) struct SearchTask {
 }
 
 impl SearchTask {
-    /// Searches on the generator's host. The outcome lacks its system, because a user's program
-    /// cannot be deserialized.
-    pub(in crate::jobs) async fn execute_on_generator(
+    /// Searches with a fresh cluster for each probe.
+    pub(in crate::jobs) async fn execute(
         self,
         suite: Suite,
         context: &JobContext,
     ) -> ResultWithLog {
-        let (mut outcome, log) = self.execute(suite, context).await?;
-        outcome.system = System::default();
-        Ok((outcome, log))
-    }
-
-    /// Searches with a fresh cluster for each probe.
-    async fn execute(self, suite: Suite, context: &JobContext) -> ResultWithLog {
         let mut runner = Runner::new(context, &suite.name);
         runner.options.drain = DRAIN;
         runner.options.preheat = self.log.preheat;
@@ -495,9 +487,9 @@ impl SearchTask {
         if let ProbeCluster::Running(cluster) = &target {
             workload.targets = cluster.reachable(workload.targets);
         }
+        let title = title(&suite, system, replicas);
         let mut prober = Prober {
             progress: Progress::new(context.quiet, self.log.probes.len(), None),
-            title: title(&suite, system, replicas),
             suite,
             workload,
             system,
@@ -526,7 +518,7 @@ impl SearchTask {
         };
         let outcome = SearchResult {
             directory: context.results.path().to_owned(),
-            title: prober.title,
+            title,
             workload: prober.workload.name,
             system,
             replicas,

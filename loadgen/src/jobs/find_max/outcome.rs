@@ -21,7 +21,9 @@ pub struct SearchResult {
     pub title: String,
     /// The workload's name.
     pub workload: String,
-    /// The system that was measured.
+    /// The system that was measured. The generator's host does not send it, because a user's program
+    /// cannot be deserialized.
+    #[serde(skip)]
     pub system: System,
     /// The number of replicas; 0 for the null system.
     pub replicas: usize,

@@ -51,8 +51,6 @@ impl From<JobError> for EarlyEnd {
 /// Makes the probes, and keeps their outcomes.
 pub(super) struct Prober {
     pub(super) suite: Suite,
-    /// Describes the search for the user.
-    pub(super) title: String,
     pub(super) workload: Workload,
     pub(super) system: System,
     /// The number of replicas; 0 for the null system.

@@ -51,6 +51,8 @@ pub struct Connected {
     pub(super) operation_limit: Option<u64>,
     /// The clock of each remote generator, whose clients are connected too.
     pub(super) clocks: Vec<Clock>,
+    /// The leader's term before the clients connected, if the run has asked for it.
+    pub(super) term_before_load: Option<u64>,
 }
 
 impl Connected {
@@ -167,6 +169,7 @@ impl Run {
             routes,
             operation_limit: None,
             clocks: Vec::new(),
+            term_before_load: None,
         })
     }
 

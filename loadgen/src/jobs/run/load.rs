@@ -80,7 +80,7 @@ impl Run {
         let listeners = prepared.listeners.as_ref();
         let following = self.follow_members(member_events, routes.as_deref(), listeners);
         let show = |tick, leader| progress.tick(&tick, leader);
-        let generating = load_run.generate_after_term(prepared.term, prepared.clients, start, show);
+        let generating = load_run.generate(prepared.clients, start, show);
         // After a failure, nothing may wait for the end of the window, which can be an hour away.
         let generating = async { generating.await.inspect_err(|_| load_run.stop.stop()) };
         let injecting = load_run.inject_faults(launcher.as_deref_mut(), start, announcer);
@@ -155,21 +155,6 @@ impl Run {
         }
     }
 
-    /// Runs the load on all generators from `start` on. `on_tick` gets each second's measurements
-    /// and the leader's id.
-    ///
-    /// # Errors
-    /// The load or the recording failed, or results cannot be written.
-    pub async fn generate(
-        &self,
-        clients: Connected,
-        start: Instant,
-        on_tick: impl FnMut(Tick, Option<u64>),
-    ) -> Result<Loaded, RunError> {
-        self.generate_after_term(None, clients, start, on_tick)
-            .await
-    }
-
     /// Returns the scraper of the replicas, if the run has one.
     pub(super) fn scraper(&self) -> Result<Option<Scraper>, RunError> {
         if !(self.options.scrapes && self.promises().has(Promise::Metrics)) {
@@ -181,10 +166,13 @@ impl Run {
         )?))
     }
 
-    /// Like [`Run::generate`], for a cluster whose leader had this `term` before the load.
-    async fn generate_after_term(
+    /// Runs the load on all generators from `start` on. `on_tick` gets each second's measurements
+    /// and the leader's id.
+    ///
+    /// # Errors
+    /// The load or the recording failed, or results cannot be written.
+    pub async fn generate(
         &self,
-        term: Option<u64>,
         clients: Connected,
         start: Instant,
         mut on_tick: impl FnMut(Tick, Option<u64>),
@@ -214,7 +202,7 @@ impl Run {
         let collector = Collector::new(id, kinds, 1 + clocks.len(), window, hlog);
         let scraper = self
             .scraper()?
-            .map(|scraper| scraper.with_term_before_load(term));
+            .map(|scraper| scraper.with_term_before_load(clients.term_before_load));
         let leader = scraper.as_ref().map(Scraper::leader);
 
         let sending = async {

@@ -34,8 +34,6 @@ pub(super) struct Prepared {
     /// The replicas' disk, if the job checks their syncs and the disk counts its flushes.
     pub(super) disk: Option<Disk>,
     pub(super) flushes_per_write: Option<f64>,
-    /// The leader's term before the clients connected, if the run scrapes the replicas.
-    pub(super) term: Option<u64>,
 }
 
 impl Run {
@@ -69,15 +67,16 @@ impl Run {
             progress.stage("warming up");
             clients = self.warm_up_separately(clients, start_at.take()).await?;
         }
+        let mut clients = self.connect(clients, start_at).await?;
+        clients.term_before_load = term;
         Ok(Prepared {
-            clients: self.connect(clients, start_at).await?,
+            clients,
             listeners,
             lengths,
             start_at,
             prefilled,
             disk,
             flushes_per_write,
-            term,
         })
     }
 

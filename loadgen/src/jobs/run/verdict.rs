@@ -159,13 +159,10 @@ pub(super) fn judge(
     } else {
         Vec::new()
     };
-    let (flaw, reason) = match flaw {
-        Some((flaw, reason)) => (Some(flaw), reason),
-        None => (None, String::new()),
-    };
+    let (flaw, reason) = flaw.unzip();
     Judgement {
         flaw,
-        reason,
+        reason: reason.unwrap_or_default(),
         steady: steady.into(),
         slo: if slo_workload.slo.is_empty() || !is_complete {
             SloResult::NotJudged.into()

@@ -104,12 +104,8 @@ pub(crate) fn prepare_remote_generators(
     for (host, generator) in remotes.iter().zip(&testbed.further_generators) {
         let order = Order::NoteDistances(Box::new(testbed.seen_from(generator)));
         hosts.ask::<()>(*host, Request::Order(json(order)))?;
-        for RecordingUpload {
-            local_path,
-            remote_path,
-        } in recordings
-        {
-            hosts.upload(*host, local_path, remote_path)?;
+        for recording in recordings {
+            hosts.upload(*host, &recording.local_path, &recording.remote_path)?;
         }
     }
     Ok(())

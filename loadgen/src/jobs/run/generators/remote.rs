@@ -59,14 +59,15 @@ enum Stage {
         load: Box<Run>,
         clients: Connected,
     },
-    Loading {
-        run: Box<Run>,
-        measurements: mpsc::Receiver<Second>,
-        task: LoadTask,
-    },
+    Loading(ActiveLoad),
 }
 
-type LoadTask = JoinHandle<Result<(Vec<Client>, Outcome), RunError>>;
+/// A load in progress, and the run that was set up.
+struct ActiveLoad {
+    run: Box<Run>,
+    measurements: mpsc::Receiver<Second>,
+    task: JoinHandle<Result<(Vec<Client>, Outcome), RunError>>,
+}
 
 impl GeneratorWorker {
     pub(crate) fn new() -> Self {
@@ -145,37 +146,22 @@ impl GeneratorWorker {
                 let (sender, measurements) = mpsc::channel(SECONDS_CAPACITY);
                 let load = load.with_lengths(start.lengths);
                 let task = tokio::spawn(send(load, clients, self.created + start.at, sender));
-                (
-                    Stage::Loading {
-                        run,
-                        measurements,
-                        task,
-                    },
-                    Value::Null,
-                )
-            }
-            (
-                Stage::Loading {
+                let active = ActiveLoad {
                     run,
-                    mut measurements,
+                    measurements,
                     task,
-                },
-                Order::Seconds,
-            ) => {
+                };
+                (Stage::Loading(active), Value::Null)
+            }
+            (Stage::Loading(mut active), Order::Seconds) => {
                 let mut batch = Vec::new();
-                measurements
+                active
+                    .measurements
                     .recv_many(&mut batch, MAX_SECONDS_PER_RESPONSE)
                     .await;
-                (
-                    Stage::Loading {
-                        run,
-                        measurements,
-                        task,
-                    },
-                    json(batch),
-                )
+                (Stage::Loading(active), json(batch))
             }
-            (Stage::Loading { run, task, .. }, Order::Finish) => {
+            (Stage::Loading(ActiveLoad { run, task, .. }), Order::Finish) => {
                 let (clients, outcome) = task.await.map_err(LoadError::from)??;
                 (Stage::SetUp { run, clients }, json(outcome))
             }
