@@ -113,9 +113,7 @@ impl Setting {
     pub fn name(self) -> &'static str {
         self.into()
     }
-}
 
-impl Setting {
     /// All settings of a configuration: every variant except [`Setting::Part`].
     pub const ALL: [Setting; Setting::VARIANTS.len() - 1] =
         *Setting::VARIANTS.last_chunk().expect("one is left out");

@@ -22,7 +22,7 @@ use crate::workload::{ListenOn, Targets, Tls, Transport, Workload};
 #[derive(Clone, Debug, PartialEq)]
 pub struct Part {
     /// The part's name. It ends the names of the part's configurations, as in
-    /// `telegraft-3-write-heavy-fifo`.
+    /// `telegraft-3-write-heavy-fifo`. It is empty for the suite's own runs.
     pub name: String,
     /// The systems.
     pub systems: Vec<System>,
@@ -104,9 +104,7 @@ impl Suite {
         }
         Ok(())
     }
-}
 
-impl Suite {
     /// Returns the settings of each configuration: first those of the suite, then those of each
     /// part.
     ///
@@ -128,9 +126,9 @@ impl Suite {
             rate: None,
             sweep: self.sweep.clone(),
         };
-        let mut configurations = main_part.configurations(self, None)?;
+        let mut configurations = main_part.configurations(self)?;
         for part in &self.also {
-            configurations.extend(part.configurations(self, Some(&part.name))?);
+            configurations.extend(part.configurations(self)?);
         }
         if let Some(short) = self.short {
             short.apply(&mut configurations);
@@ -141,6 +139,12 @@ impl Suite {
             .sum();
         self.check_run_count(runs)?;
         Ok(configurations)
+    }
+
+    /// Returns the workloads of the suite, and then those of its parts.
+    pub(super) fn all_workloads(&self) -> impl Iterator<Item = &Workload> {
+        let in_parts = self.also.iter().flat_map(|part| &part.workloads);
+        self.workloads.iter().chain(in_parts)
     }
 
     /// Turns TLS on wherever the suite does not mention it.
@@ -168,13 +172,8 @@ impl Suite {
 }
 
 impl Part {
-    /// Returns all combinations of its systems, replica counts, workloads and swept values. `name`
-    /// becomes part of their names; the suite's own runs have none.
-    pub(super) fn configurations(
-        &self,
-        suite: &Suite,
-        name: Option<&str>,
-    ) -> Result<Vec<RunSettings>, SuiteError> {
+    /// Returns all combinations of its systems, replica counts, workloads and swept values.
+    pub(super) fn configurations(&self, suite: &Suite) -> Result<Vec<RunSettings>, SuiteError> {
         let workloads = self.workloads_as_run()?;
         let mut sweep = self.sweep.clone();
         sweep.fix_connections(self.clients);
@@ -203,14 +202,8 @@ impl Part {
                 let combinations = sweep.combinations(system);
                 for &replicas in replica_counts {
                     for combination in &combinations {
-                        let configuration = self.configuration(
-                            suite,
-                            name,
-                            workload,
-                            system,
-                            replicas,
-                            combination,
-                        )?;
+                        let configuration =
+                            self.configuration(suite, workload, system, replicas, combination)?;
                         places::check_configuration(&configuration)?;
                         configurations.push(configuration);
                     }
@@ -223,7 +216,6 @@ impl Part {
     fn configuration(
         &self,
         suite: &Suite,
-        name: Option<&str>,
         workload: &Workload,
         system: System,
         replicas: usize,
@@ -277,8 +269,9 @@ impl Part {
         if let Some(why) = workload.why_too_short_for_delivery(suite.duration) {
             return Err(SuiteError::Override(why));
         }
+        let part_name = Some(self.name.as_str()).filter(|name| !name.is_empty());
         Ok(RunSettings {
-            name: configuration_name(system, replicas, &workload.name, name) + suffix,
+            name: configuration_name(system, replicas, &workload.name, part_name) + suffix,
             system,
             replicas,
             workload,

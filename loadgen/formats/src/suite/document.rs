@@ -227,11 +227,6 @@ impl<'a> Item<'a> {
         matches!(self.value, DeValue::Array(list) if list.is_empty())
     }
 
-    /// Whether the value is a table.
-    pub(super) fn is_table(&self) -> bool {
-        self.value.is_table()
-    }
-
     /// Reads a table.
     pub(super) fn table(&self, expected: &str) -> Result<Table<'a>, Invalid> {
         match self.value {

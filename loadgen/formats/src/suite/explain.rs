@@ -158,7 +158,7 @@ impl Explanation {
         self.line(format_args!(
             "  {min} to {max} bytes: mean {}, p50 {}, p99 {}.",
             number(sizes.mean().round()),
-            sizes.p50(),
+            sizes.typical(),
             sizes.p99()
         ));
     }
@@ -255,13 +255,9 @@ impl Explanation {
             ));
         }
         if !warmup.is_zero() {
-            let initial_rate = match &workload.arrival {
-                Arrival::Open { stages, .. } => stages.first().map(|stage| stage.rate),
-                _ => None,
-            };
-            let at_rate = match initial_rate {
-                Some(rate) => format!(" at {} ops/s", number(rate)),
-                None => String::new(),
+            let at_rate = match &workload.arrival {
+                Arrival::Open { stages, .. } => format!(" at {} ops/s", number(stages[0].rate)),
+                _ => String::new(),
             };
             self.line(format_args!(
                 "  Warm-up: {}{at_rate}, not measured.",

@@ -26,39 +26,30 @@ impl Span {
 pub(super) fn spans(stages: &[Stage], seconds: f64) -> Vec<Span> {
     let mut spans = Vec::new();
     let mut from = 0.0;
-    let mut rate = 0.0;
-    for stage in stages {
+    let last = stages.last();
+    let endless = Stage {
+        rate: last.map_or(0.0, |last| last.to.unwrap_or(last.rate)),
+        to: None,
+        length: None,
+    };
+    for stage in stages.iter().chain([&endless]) {
+        if from >= seconds {
+            break;
+        }
         let length = stage
             .length
             .map_or(f64::INFINITY, |length| length.as_secs_f64());
-        let stage_end_rate = stage.to.unwrap_or(stage.rate);
-        if from < seconds {
-            let to = seconds.min(from + length);
-            // The rate of a stage without an end is constant.
-            let elapsed_fraction = if length.is_finite() {
-                (to - from) / length
-            } else {
-                0.0
-            };
-            let end_rate = stage.rate + (stage_end_rate - stage.rate) * elapsed_fraction;
-            let start_rate = stage.rate;
-            spans.push(Span {
-                from,
-                to,
-                start_rate,
-                end_rate,
-            });
-        }
-        from += length;
-        rate = stage_end_rate;
-    }
-    if from < seconds {
+        let to = seconds.min(from + length);
+        // This is 0 for a stage without an end, whose rate is constant.
+        let elapsed_fraction = (to - from) / length;
+        let rise = stage.to.unwrap_or(stage.rate) - stage.rate;
         spans.push(Span {
             from,
-            to: seconds,
-            start_rate: rate,
-            end_rate: rate,
+            to,
+            start_rate: stage.rate,
+            end_rate: stage.rate + rise * elapsed_fraction,
         });
+        from += length;
     }
     spans
 }

@@ -254,13 +254,7 @@ pub fn load_workload(name: &str, overrides: &Overrides) -> Result<Workload, Suit
 /// As for [`load_workload`].
 pub fn load_alone(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError> {
     let mut suite = single_workload_suite(load_workload(name, overrides)?);
-    suite.warmup = overrides.warmup.unwrap_or(suite.warmup);
-    suite.duration = overrides.duration.unwrap_or(suite.duration);
-    suite.seed = overrides.seed.unwrap_or(suite.seed);
-    suite.durability = overrides.durability.unwrap_or(suite.durability);
-    suite.mailbox = overrides.mailbox.unwrap_or(suite.mailbox);
-    suite.conditions = overrides.conditions.applied_to(suite.conditions);
-    suite.sweep.apply(overrides);
+    overrides::apply_run_settings(&mut suite, overrides);
     let systems = overrides.systems.as_deref().unwrap_or_default();
     conditions::check(&suite.conditions, &suite.sweep.extra_settings(), systems)?;
     if overrides.duration.is_none() {
@@ -431,10 +425,7 @@ fn read_suite(
     }
     let mut parts_left_out = 0;
     if overrides.reshaping_options().is_empty() {
-        for located in parts::read(source, table, &suite, &inline, overrides)? {
-            suite.also.push(located.part);
-            offsets.parts.push(located.workload_offsets);
-        }
+        offsets.parts = parts::read(source, table, &mut suite, &inline, overrides)?;
     } else {
         parts_left_out = parts::count(table);
     }
@@ -515,8 +506,7 @@ fn check_faults(
     // An error that the overrides may have caused is not blamed on the file.
     let overridden = overrides.duration.is_some() || !overrides.reshaping_options().is_empty();
     // A recording may still set the duration. The job checks the times once it has read it.
-    let parts = suite.also.iter().flat_map(|part| &part.workloads);
-    let mut workloads = suite.workloads.iter().chain(parts);
+    let mut workloads = suite.all_workloads();
     let has_recording = workloads.any(|workload| matches!(workload.arrival, Arrival::Trace { .. }));
     let duration = if has_recording && overrides.duration.is_none() {
         Duration::MAX

@@ -9,14 +9,6 @@ use crate::workload::bounds::MAX_DURATION;
 use crate::workload::units::rounded_duration_text;
 use crate::workload::{Arrival, counted, printable};
 
-/// What determines how long a run takes.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct RunLength {
-    warmup: Duration,
-    duration: Duration,
-    operations: Option<u64>,
-}
-
 /// Lists the configurations of a suite with their trials, the round trips that they use, and the
 /// total time under load.
 ///
@@ -52,26 +44,18 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
         .iter()
         .map(|configuration| configuration.name.len());
     let width = widths.max().unwrap_or(0);
-    let mut runs_by_length: BTreeMap<RunLength, u32> = BTreeMap::new();
+    let mut runs_by_length: BTreeMap<_, u32> = BTreeMap::new();
     for configuration in &configurations {
         let trials = counted(configuration.trials as usize, "trial");
         text += &format!("  {:<width$}  {trials}\n", configuration.name);
-        let length = RunLength {
-            warmup: configuration.warmup,
-            duration: configuration.duration,
-            operations: configuration.extra_settings.operations(),
-        };
+        let operations = configuration.extra_settings.operations();
+        let length = (configuration.warmup, configuration.duration, operations);
         *runs_by_length.entry(length).or_default() += configuration.trials;
     }
     // The time of a run with a fixed number of operations is not known beforehand.
     let mut load_time = Some(Duration::ZERO);
     let mut run_groups = Vec::new();
-    for (length, runs) in runs_by_length {
-        let RunLength {
-            warmup,
-            duration,
-            operations,
-        } = length;
+    for ((warmup, duration, operations), runs) in runs_by_length {
         if operations.is_some() {
             load_time = None;
         } else if let Some(total) = &mut load_time {

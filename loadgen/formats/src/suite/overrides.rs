@@ -115,18 +115,23 @@ fn has_duplicates<T: PartialEq>(values: &[T]) -> bool {
     (1..values.len()).any(|index| values[..index].contains(&values[index]))
 }
 
-/// Applies the overrides to a suite, except `trace`. [`check`] must have accepted them.
-pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), SuiteError> {
-    override_with(&mut suite.systems, &overrides.systems);
-    override_with(&mut suite.replicas, &overrides.replicas);
+/// Applies the overrides of a run's own settings, which a job with a single run takes too.
+pub(super) fn apply_run_settings(suite: &mut Suite, overrides: &Overrides) {
     override_with(&mut suite.duration, &overrides.duration);
     override_with(&mut suite.warmup, &overrides.warmup);
-    override_with(&mut suite.trials, &overrides.trials);
     override_with(&mut suite.seed, &overrides.seed);
     override_with(&mut suite.durability, &overrides.durability);
     override_with(&mut suite.mailbox, &overrides.mailbox);
     suite.conditions = overrides.conditions.applied_to(suite.conditions);
     suite.sweep.apply(overrides);
+}
+
+/// Applies the overrides to a suite, except `trace`. [`check`] must have accepted them.
+pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), SuiteError> {
+    override_with(&mut suite.systems, &overrides.systems);
+    override_with(&mut suite.replicas, &overrides.replicas);
+    override_with(&mut suite.trials, &overrides.trials);
+    apply_run_settings(suite, overrides);
     suite.sweep.fix_connections(overrides.clients);
     // A duration or a warm-up from the user applies to all runs, so none gets short trials.
     if overrides.duration.is_some() || overrides.warmup.is_some() {
@@ -135,8 +140,7 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
     if let Some(short) = &mut suite.short {
         override_with(&mut short.trials, &overrides.trials);
     }
-    let part_workloads = suite.also.iter().flat_map(|part| &part.workloads);
-    check_replay_options(suite.workloads.iter().chain(part_workloads), overrides)?;
+    check_replay_options(suite.all_workloads(), overrides)?;
     override_workloads(&mut suite.workloads, overrides)?;
     for part in &mut suite.also {
         override_workloads(&mut part.workloads, overrides)?;

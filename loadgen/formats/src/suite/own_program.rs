@@ -101,9 +101,7 @@ pub(super) fn scale_down(suite: &mut Suite) -> Option<String> {
             "The suite is scaled down for your program:\n  {change_notes}"
         ));
     }
-    if let Some(note) = cpu_note {
-        notes.push(note);
-    }
+    notes.extend(cpu_note);
     if notes.is_empty() {
         return None;
     }
@@ -224,7 +222,7 @@ fn why_unsupported(suite: &Suite, part: &Part, system: System) -> Option<String>
 fn can_run(suite: &Suite, part: &Part, system: System) -> bool {
     let mut single_system_part = part.clone();
     single_system_part.systems = vec![system];
-    let planned = single_system_part.configurations(suite, None);
+    let planned = single_system_part.configurations(suite);
     // A built-in system just skips the workloads that it does not support.
     planned.is_ok_and(|configurations| !configurations.is_empty() || system.file().is_none())
 }

@@ -53,21 +53,15 @@ pub(super) fn left_out_note(names: &[String], why: &str) -> String {
     format!("these parts are left out, because {why}: {names}")
 }
 
-/// A part, with the positions at which errors in its workloads are reported.
-pub(super) struct LocatedPart {
-    pub(super) part: Part,
-    /// The byte offset of each workload's name, or of the part if it inherits the workloads.
-    pub(super) workload_offsets: Vec<usize>,
-}
-
-/// Reads the parts of `suite`, whose other settings have been read already.
+/// Adds the parts to `suite`, whose other settings have been read already. Returns for each part
+/// the byte offset of each workload's name, or of the part if it inherits the workloads.
 pub(super) fn read(
     source: &Source,
     table: &Table<'_>,
-    suite: &Suite,
+    suite: &mut Suite,
     inline_workloads: &[Workload],
     overrides: &Overrides,
-) -> Result<Vec<LocatedPart>, SuiteError> {
+) -> Result<Vec<Vec<usize>>, SuiteError> {
     let Some(item) = table.get(KEY) else {
         return Ok(Vec::new());
     };
@@ -77,32 +71,26 @@ pub(super) fn read(
         suite,
         inline_workloads,
         overrides,
-        workloads: suite.workloads.clone(),
         configuration_names: configurations
             .map(|configuration| configuration.name)
             .collect(),
-        parts: Vec::new(),
     };
-    for item in source.located(item.list(MAX_LISTED, EXAMPLE))? {
-        reader.read_part(&item)?;
-    }
-    Ok(reader.parts)
+    let items = source.located(item.list(MAX_LISTED, EXAMPLE))?;
+    items.iter().map(|item| reader.read_part(item)).collect()
 }
 
 struct PartReader<'a> {
     source: &'a Source,
-    suite: &'a Suite,
+    /// The suite with the parts so far.
+    suite: &'a mut Suite,
     inline_workloads: &'a [Workload],
     overrides: &'a Overrides,
-    /// The workloads of the suite and of the parts so far. Different ones have different names.
-    workloads: Vec<Workload>,
     /// The names of all configurations so far.
     configuration_names: BTreeSet<String>,
-    parts: Vec<LocatedPart>,
 }
 
 impl PartReader<'_> {
-    fn read_part(&mut self, item: &Item<'_>) -> Result<(), SuiteError> {
+    fn read_part(&mut self, item: &Item<'_>) -> Result<Vec<usize>, SuiteError> {
         let source = self.source;
         let table = source.located(item.table(&format!("tables, such as {EXAMPLE}")))?;
         let mut part = source.located(self.read_settings(&table))?;
@@ -117,7 +105,7 @@ impl PartReader<'_> {
         };
         for (workload, offset) in part.workloads.iter().zip(&offsets) {
             let same_name = |known: &&Workload| known.name == workload.name;
-            let other = self.workloads.iter().find(same_name);
+            let other = self.suite.all_workloads().find(same_name);
             if other.is_some_and(|other| other != workload) {
                 let message = format!(
                     "another workload has the name {} and is not the same: results could not tell \
@@ -129,7 +117,7 @@ impl PartReader<'_> {
         }
         let offset_of = |key| table.get(key).map_or(table.offset, |item| item.offset);
         let configurations = part
-            .configurations(self.suite, Some(&part.name))
+            .configurations(self.suite)
             .map_err(|error| source.error_at(offset_of("rate"), error.to_string()))?;
         for configuration in configurations {
             if self.configuration_names.contains(&configuration.name) {
@@ -142,12 +130,8 @@ impl PartReader<'_> {
             }
             self.configuration_names.insert(configuration.name);
         }
-        self.workloads.extend(part.workloads.iter().cloned());
-        self.parts.push(LocatedPart {
-            part,
-            workload_offsets: offsets,
-        });
-        Ok(())
+        self.suite.also.push(part);
+        Ok(offsets)
     }
 
     /// Reads all of a part except its `workloads`, which are the suite's at first.
@@ -157,10 +141,10 @@ impl PartReader<'_> {
         let item = table.required("name", "name = \"fifo\"")?;
         let name = item.text("a string, such as \"fifo\"")?;
         check_plain("part", name).map_err(|error| item.invalid(error.to_string()))?;
-        if self.parts.iter().any(|other| other.part.name == name) {
+        if self.suite.also.iter().any(|other| other.name == name) {
             return Err(item.invalid(format!("two parts have the name {name}")));
         }
-        let suite = self.suite;
+        let suite = &self.suite;
         let systems = systems(table, self.overrides)?;
         let replicas = table.read("replicas", replicas)?;
         let (sweep, unswept) = Sweep::read(table, &suite.sweep, &FIELD_SETTINGS)?;

@@ -166,9 +166,7 @@ impl Sweep {
         }
         Ok((sweep, unswept))
     }
-}
 
-impl Sweep {
     /// Whether the setting has a list.
     pub fn has(&self, setting: Setting) -> bool {
         self.lists.contains_key(&setting)

@@ -79,8 +79,7 @@ pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
         out.part(part, suite);
     }
     let mut written: Vec<&Workload> = Vec::new();
-    let part_workloads = suite.also.iter().flat_map(|part| &part.workloads);
-    for workload in suite.workloads.iter().chain(part_workloads) {
+    for workload in suite.all_workloads() {
         // Workloads with the same name are equal.
         if !written.iter().any(|other| other.name == workload.name) {
             out.workload(&format!("workload.{}", workload.name), workload);

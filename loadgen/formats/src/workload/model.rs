@@ -112,9 +112,7 @@ impl Workload {
         };
         Kind::ALL.into_iter().filter(is_used).collect()
     }
-}
 
-impl Workload {
     /// Returns the largest share of the operations that may fail in a valid run.
     pub fn error_limit(&self) -> f64 {
         // With faults or overload, operations are expected to fail.
@@ -308,18 +306,6 @@ pub enum Sizes {
     },
     /// Sizes with their weights.
     Table(Vec<(usize, f64)>),
-}
-
-impl Sizes {
-    /// Returns one size to name the distribution by: its median, or the middle of a uniform one.
-    pub fn typical(&self) -> usize {
-        match self {
-            Sizes::Fixed(bytes) => *bytes,
-            Sizes::Uniform(min, max) => usize::midpoint(*min, *max),
-            Sizes::LogNormal { median, .. } => *median,
-            Sizes::Table(_) => self.p50(),
-        }
-    }
 }
 
 /// How operations, or members, are distributed over the rooms.
@@ -763,9 +749,7 @@ impl FaultAction {
     pub fn changes_members(self) -> bool {
         matches!(self, FaultAction::Add | FaultAction::Replace)
     }
-}
 
-impl FaultAction {
     /// Returns the words before the replica's name in an event: `restart of`.
     pub fn label(self) -> &'static str {
         match self {

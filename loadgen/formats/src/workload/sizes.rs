@@ -54,11 +54,9 @@ impl Sizes {
             }
         }
     }
-}
 
-impl Sizes {
-    /// Returns the median size, in bytes.
-    pub fn p50(&self) -> usize {
+    /// Returns the median size in bytes, by which the distribution is named.
+    pub fn typical(&self) -> usize {
         self.quantile(0.5, 0.0)
     }
 
@@ -104,16 +102,16 @@ mod tests {
     fn means_and_percentiles_match_the_distribution() {
         let fixed = Sizes::Fixed(128);
         assert_eq!(
-            (fixed.p50(), fixed.p99(), fixed.range()),
+            (fixed.typical(), fixed.p99(), fixed.range()),
             (128, 128, (128, 128))
         );
         let uniform = Sizes::Uniform(101, 200);
         assert!(is_close(uniform.mean(), 150.5));
-        assert_eq!((uniform.p50(), uniform.p99()), (150, 199));
+        assert_eq!((uniform.typical(), uniform.p99()), (150, 199));
         let table = Sizes::Table(vec![(4096, 10.0), (64, 60.0), (512, 30.0)]);
         assert!(is_close(table.mean(), 601.6));
         assert_eq!(
-            (table.p50(), table.p99(), table.range()),
+            (table.typical(), table.p99(), table.range()),
             (64, 4096, (64, 4096))
         );
         let wide = Sizes::LogNormal {
@@ -126,7 +124,7 @@ mod tests {
             "{}",
             wide.mean()
         );
-        assert_eq!((wide.p50(), wide.p99()), (1_000, 3_200));
+        assert_eq!((wide.typical(), wide.p99()), (1_000, 3_200));
     }
 
     #[test]

@@ -5,9 +5,11 @@
 
 use std::time::Duration;
 
+use super::text::with_decimals;
+
 /// A kind of value that is written as a number and a unit.
 struct Quantity {
-    /// The name of each unit, and its size as a multiple of the smallest unit.
+    /// The name of each unit, and its size as a multiple of the smallest unit, in ascending order.
     units: &'static [(&'static str, u64)],
     /// Examples of valid values, which end each error message.
     examples: &'static str,
@@ -131,8 +133,7 @@ pub fn rounded_duration_text(duration: Duration) -> String {
     if duration.as_secs() == 0 || duration.subsec_nanos() == 0 {
         return duration_text(duration);
     }
-    let seconds = format!("{:.3}", duration.as_secs_f64());
-    format!("{}s", seconds.trim_end_matches('0').trim_end_matches('.'))
+    format!("{}s", with_decimals(duration.as_secs_f64(), 3))
 }
 
 /// Returns the shortest text that [`parse_duration`] reads as `duration`.
@@ -141,20 +142,20 @@ pub fn duration_text(duration: Duration) -> String {
     if nanos == 0 {
         return "0s".to_owned();
     }
-    let (unit, size) = ["h", "m", "s", "ms", "us", "ns"]
-        .into_iter()
-        .map(|unit| (unit, u128::from(DURATION.size_of(unit))))
-        .find(|(_, size)| nanos.is_multiple_of(*size))
-        .expect("every duration is a whole number of nanoseconds");
-    format!("{}{unit}", nanos / size)
+    // Write `us` and not `µs`, because the text becomes part of file names.
+    let fits =
+        |(unit, size): &&(&str, u64)| unit.is_ascii() && nanos.is_multiple_of((*size).into());
+    let largest = DURATION.units.iter().rfind(fits);
+    let (unit, size) = largest.expect("every duration is a whole number of nanoseconds");
+    format!("{}{unit}", nanos / u128::from(*size))
 }
 
 /// Returns the shortest text with a binary unit that [`parse_size`] reads as `bytes`.
 pub(crate) fn size_text(bytes: u64) -> String {
-    let fits = |unit: &&str| bytes > 0 && bytes.is_multiple_of(SIZE.size_of(unit));
-    match ["GiB", "MiB", "KiB"].into_iter().find(fits) {
-        Some(unit) => format!("{}{unit}", bytes / SIZE.size_of(unit)),
-        None => bytes.to_string(),
+    let fits = |(unit, size): &&(&str, u64)| unit.ends_with("iB") && bytes.is_multiple_of(*size);
+    match SIZE.units.iter().rfind(fits) {
+        Some((unit, size)) if bytes > 0 => format!("{}{unit}", bytes / size),
+        _ => bytes.to_string(),
     }
 }
 
@@ -200,12 +201,6 @@ impl Quantity {
             });
         };
         multiplied(whole, fraction, *size)
-    }
-
-    fn size_of(&self, unit: &str) -> u64 {
-        let found = self.units.iter().find(|(name, _)| *name == unit);
-        let (_, size) = found.expect("the unit is in the table");
-        *size
     }
 }
 

@@ -92,9 +92,6 @@ fn think(item: &Item<'_>) -> Result<Think, Invalid> {
     if item.as_text().is_some() {
         return Ok(Think::Fixed(item.duration(times)?));
     }
-    if !item.is_table() {
-        return Err(item.wrong_type(FORMS));
-    }
     match item.choice(&["exponential", "uniform"], FORMS)? {
         ("exponential", mean) => Ok(Think::Exponential(mean.duration(times)?)),
         (_, range) => {

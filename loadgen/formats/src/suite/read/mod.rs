@@ -171,9 +171,6 @@ fn message_sizes(item: &Item<'_>) -> Result<Sizes, Invalid> {
     if item.is_number_or_text() {
         return Ok(Sizes::Fixed(item.bytes(MESSAGE_BYTES, SIZE_NOTE)?));
     }
-    if !item.is_table() {
-        return Err(item.wrong_type(SIZE_FORMS));
-    }
     let (form, item) = item.choice(&["uniform", "log-normal", "table"], SIZE_FORMS)?;
     match form {
         "uniform" => {

@@ -97,9 +97,6 @@ fn popularity(item: &Item<'_>, rooms: usize) -> Result<Popularity, Invalid> {
             item.name_among("popularity", &NAMES)?;
         }
     }
-    if !item.is_table() {
-        return Err(item.wrong_type(FORMS));
-    }
     match item.choice(&["zipf", "hot", "latest"], FORMS)? {
         ("zipf", exponent) => Ok(Popularity::Zipf(exponent.number(EXPONENT, "")?)),
         ("latest", exponent) => Ok(Popularity::Latest(exponent.number(EXPONENT, "")?)),
