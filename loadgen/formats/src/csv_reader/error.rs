@@ -124,7 +124,7 @@ pub(crate) fn truncated(value: &str) -> String {
 }
 
 /// Returns the beginning of a message about `column`, or nothing for a whole row.
-pub(crate) fn in_column(column: Option<&str>) -> String {
+fn in_column(column: Option<&str>) -> String {
     match column {
         Some(column) => format!("column {column}: "),
         None => String::new(),

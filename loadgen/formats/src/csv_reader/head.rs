@@ -58,10 +58,10 @@ impl Header {
             .flat_map(|separator| candidates(sample, separator));
         // Of equal candidates, `min_by_key` returns the first: commas and earlier lines win.
         let best = candidates.min_by_key(|candidate| Reverse(score(&candidate.names)));
-        let mut best = best.ok_or(Failure::Line(1, Cause::Empty.into()))?;
+        let mut best = best.ok_or(Failure::Line(1, Cause::Empty))?;
         let known_names = score(&best.names).known_names;
         if known_names == 0 && sample.contains(&0) {
-            return Err(Failure::Line(1, Cause::NulBytes.into()));
+            return Err(Failure::Line(1, Cause::NulBytes));
         }
         // The sample may end within a character.
         if let Err(error) = str::from_utf8(sample)
@@ -70,7 +70,7 @@ impl Header {
             // Such a line has no names, so a row or a title with one known name may have won.
             let NotUtf8 { line } = NotUtf8::locate(sample, error);
             if line <= best.line || known_names <= 1 {
-                return Err(Failure::Line(line, Cause::NotUtf8.into()));
+                return Err(Failure::Line(line, Cause::NotUtf8));
             }
         }
         best.decimal = decimal_mark(sample, &best);

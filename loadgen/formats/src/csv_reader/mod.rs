@@ -23,7 +23,7 @@ mod records;
 
 use std::io::{self, Read};
 
-pub(crate) use error::{Cause, CsvError, in_column, truncated};
+pub(crate) use error::{Cause, CsvError, truncated};
 use field::Fields;
 pub(crate) use field::is_formula_error;
 use head::{Header, Scorer};
@@ -42,7 +42,7 @@ pub(crate) enum Failure {
     /// The operating system reported an error.
     Io(io::Error),
     /// The line with this number is bad.
-    Line(u64, CsvError),
+    Line(u64, Cause),
 }
 
 impl From<io::Error> for Failure {
@@ -69,7 +69,7 @@ pub(crate) fn open<R: Read>(
 ) -> Result<CsvFile<impl Read + use<R>>, Failure> {
     let mut file = open_any(input, columns)?;
     let located = file.header.locate_columns(columns, optional);
-    located.map_err(|cause| Failure::Line(file.header.line, cause.into()))?;
+    located.map_err(|cause| Failure::Line(file.header.line, cause))?;
     Ok(file)
 }
 
@@ -129,10 +129,10 @@ impl<R: Read> CsvFile<R> {
     ///
     /// # Errors
     /// The file cannot be read.
-    pub(crate) fn next(&mut self) -> io::Result<Option<(u64, Result<RawRow<'_>, CsvError>)>> {
+    pub(crate) fn next(&mut self) -> io::Result<Option<(u64, Result<RawRow<'_>, Cause>)>> {
         while let Some((line, read)) = self.records.next()? {
             if let Err(cause) = read {
-                return Ok(Some((line, Err(cause.into()))));
+                return Ok(Some((line, Err(cause))));
             }
             if !self.records.record().is_blank_from(0) {
                 let record = self.records.record();

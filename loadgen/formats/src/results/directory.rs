@@ -208,7 +208,7 @@ impl ResultDir {
         run_id: &str,
         started_at: SystemTime,
     ) -> Result<HlogWriter, ResultsError> {
-        HlogWriter::create(&self.hlog_path(run_id, ".total")?, started_at)
+        HlogWriter::create(&self.path.join(hlog_name(run_id, ".total")?), started_at)
     }
 
     /// Creates `latency/<run_id>.hlog`, which has one histogram per operation and second.
@@ -220,7 +220,7 @@ impl ResultDir {
         run_id: &str,
         started_at: SystemTime,
     ) -> Result<HlogWriter, ResultsError> {
-        HlogWriter::create(&self.hlog_path(run_id, "")?, started_at)
+        HlogWriter::create(&self.path.join(hlog_name(run_id, "")?), started_at)
     }
 
     /// Replaces a whole file, for example a report. Readers see either the old file or the new one.
@@ -291,8 +291,8 @@ impl ResultDir {
     /// # Errors
     /// See [`Hlog::read`].
     pub fn read_total_hlog(&self, run_id: &str) -> Result<Hlog, ResultsError> {
-        let path = self.hlog_path(run_id, ".total")?;
-        Hlog::read_named(&path, &hlog_name(&path))
+        let name = hlog_name(run_id, ".total")?;
+        Hlog::read_named(&self.path.join(&name), &name)
     }
 
     /// Reads `latency/<run_id>.total.hlog` histogram by histogram, as [`Hlog::for_each`] does.
@@ -304,8 +304,8 @@ impl ResultDir {
         run_id: &str,
         each: impl FnMut(HlogInterval),
     ) -> Result<HlogRest, ResultsError> {
-        let path = self.hlog_path(run_id, ".total")?;
-        Hlog::for_each_named(&path, &hlog_name(&path), each)
+        let name = hlog_name(run_id, ".total")?;
+        Hlog::for_each_named(&self.path.join(&name), &name, each)
     }
 
     /// Reads `latency/<run_id>.hlog`, as [`Hlog::read`] does.
@@ -313,26 +313,15 @@ impl ResultDir {
     /// # Errors
     /// See [`Hlog::read`].
     pub fn read_interval_hlog(&self, run_id: &str) -> Result<Hlog, ResultsError> {
-        let path = self.hlog_path(run_id, "")?;
-        Hlog::read_named(&path, &hlog_name(&path))
-    }
-
-    fn hlog_path(&self, run_id: &str, suffix: &str) -> Result<PathBuf, ResultsError> {
-        if !table::is_plain_name(run_id) {
-            return Err(ResultsError::Name(run_id.to_owned()));
-        }
-        Ok(self
-            .path
-            .join("latency")
-            .join(format!("{run_id}{suffix}.hlog")))
+        let name = hlog_name(run_id, "")?;
+        Hlog::read_named(&self.path.join(&name), &name)
     }
 
     pub(super) fn read(&self, name: &str) -> Result<String, ResultsError> {
         let path = self.path.join(name);
         fs::read_to_string(&path).map_err(|error| match error.kind() {
-            ErrorKind::NotFound => ResultsError::unreadable(name, None, "there is no such file"),
             ErrorKind::InvalidData => ResultsError::unreadable(name, None, "it is not UTF-8 text"),
-            _ => ResultsError::io("read", &path)(error),
+            _ => ResultsError::reading(name, &path, error),
         })
     }
 
@@ -387,9 +376,11 @@ impl ResultDir {
 }
 
 /// The path of a histogram log within its result directory.
-fn hlog_name(path: &Path) -> String {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    format!("latency/{name}")
+fn hlog_name(run_id: &str, suffix: &str) -> Result<String, ResultsError> {
+    if !table::is_plain_name(run_id) {
+        return Err(ResultsError::Name(run_id.to_owned()));
+    }
+    Ok(format!("latency/{run_id}{suffix}.hlog"))
 }
 
 pub(super) fn sync_directory(path: &Path) -> Result<(), ResultsError> {

@@ -38,7 +38,7 @@ pub enum ResultsError {
 }
 
 /// Returns the error message for a format version that is newer than this binary supports.
-pub(super) fn newer_version_message(found: &str) -> String {
+fn newer_version_message(found: &str) -> String {
     format!(
         "this is format version {found}, but this binary supports versions up \
          to {SCHEMA_VERSION}: a later telegraft wrote it"
@@ -59,11 +59,15 @@ impl ResultsError {
     }
 
     pub(crate) fn unreadable(file: &str, line: Option<u64>, reason: impl Into<Reason>) -> Self {
-        ResultsError::Unreadable(Problem {
-            file: file.to_owned(),
-            line,
-            reason: reason.into(),
-        })
+        ResultsError::Unreadable(Problem::new(file, line, reason))
+    }
+
+    /// Returns the error for a failed read of `path`, which messages call `file`.
+    pub(super) fn reading(file: &str, path: &Path, error: io::Error) -> Self {
+        match error.kind() {
+            io::ErrorKind::NotFound => Self::unreadable(file, None, "there is no such file"),
+            _ => Self::io("read", path)(error),
+        }
     }
 }
 
@@ -116,20 +120,17 @@ impl From<CsvError> for Reason {
 }
 
 impl Problem {
-    /// Whether the reason is [`Reason::HalfWrittenLine`].
-    pub(crate) fn is_half_written_line(&self) -> bool {
-        self.reason == Reason::HalfWrittenLine
-    }
-}
-
-impl Problem {
-    /// Returns a problem of a whole file.
-    pub fn of_file(file: impl fmt::Display, reason: impl Into<Reason>) -> Problem {
+    pub(super) fn new(file: &str, line: Option<u64>, reason: impl Into<Reason>) -> Problem {
         Problem {
-            file: file.to_string(),
-            line: None,
+            file: file.to_owned(),
+            line,
             reason: reason.into(),
         }
+    }
+
+    /// Returns a problem of a whole file.
+    pub fn of_file(file: impl fmt::Display, reason: impl Into<Reason>) -> Problem {
+        Problem::new(&file.to_string(), None, reason)
     }
 
     /// Whether a spreadsheet has probably changed the file.
@@ -142,11 +143,9 @@ impl From<ResultsError> for Problem {
     fn from(error: ResultsError) -> Self {
         match error {
             ResultsError::Unreadable(problem) => problem,
-            ResultsError::Newer { file, line, found } => Problem {
-                file,
-                line: Some(line),
-                reason: newer_version_message(&found).into(),
-            },
+            ResultsError::Newer { file, line, found } => {
+                Problem::new(&file, Some(line), newer_version_message(&found))
+            }
             ResultsError::Io {
                 action,
                 path,

@@ -34,7 +34,7 @@ fn limits(root: &Path) -> Vec<u64> {
             .unwrap_or(Path::new(""));
         for group in relative_path.ancestors() {
             let directory = Path::new(mount.point.trim_start_matches('/')).join(group);
-            let limit = fs::read_to_string(root.join(directory).join(mount.version.limit_file()));
+            let limit = fs::read_to_string(root.join(directory).join(mount.limit_file));
             // Without a limit, the file has `max` (version 2) or a number larger than any memory.
             if let Ok(text) = limit
                 && let Ok(bytes) = text.trim().parse::<u64>()
@@ -46,24 +46,11 @@ fn limits(root: &Path) -> Vec<u64> {
     limits
 }
 
-#[derive(Clone, Copy)]
-enum CgroupVersion {
-    V1,
-    V2,
-}
-
-impl CgroupVersion {
-    fn limit_file(self) -> &'static str {
-        match self {
-            CgroupVersion::V1 => "memory.limit_in_bytes",
-            CgroupVersion::V2 => "memory.max",
-        }
-    }
-}
-
 /// A mount of control groups that can limit memory.
 struct Mount<'a> {
-    version: CgroupVersion,
+    /// How `/proc/self/cgroup` names the mount's hierarchy. Version 2 has only one, without a name.
+    controller: &'static str,
+    limit_file: &'static str,
     /// The control group at the root of the mount.
     root_group: &'a str,
     /// The mount point.
@@ -82,13 +69,14 @@ impl<'a> Mount<'a> {
         let _mount_source = file_system_fields.next();
         let options = file_system_fields.next().unwrap_or_default();
         let has_memory_controller = options.split(',').any(|option| option == "memory");
-        let version = match file_system_type {
-            "cgroup2" => CgroupVersion::V2,
-            "cgroup" if has_memory_controller => CgroupVersion::V1,
+        let (controller, limit_file) = match file_system_type {
+            "cgroup2" => ("", "memory.max"),
+            "cgroup" if has_memory_controller => ("memory", "memory.limit_in_bytes"),
             _ => return None,
         };
         Some(Mount {
-            version,
+            controller,
+            limit_file,
             root_group,
             point,
         })
@@ -99,10 +87,7 @@ impl<'a> Mount<'a> {
     fn group(&self, line: &'a str) -> Option<&'a str> {
         let (_, line) = line.split_once(':')?;
         let (controllers, group) = line.split_once(':')?;
-        let is_memory = match self.version {
-            CgroupVersion::V1 => controllers.split(',').any(|name| name == "memory"),
-            CgroupVersion::V2 => controllers.is_empty(),
-        };
+        let is_memory = controllers.split(',').any(|name| name == self.controller);
         if is_memory { Some(group) } else { None }
     }
 }

@@ -1,10 +1,9 @@
 //! Reading the CSV files row by row in bounded memory. A bad row does not affect the other rows.
 
 use std::fs::{self, File};
-use std::io::ErrorKind;
 use std::path::Path;
 
-use super::error::{Problem, ResultsError, newer_version_message};
+use super::error::{Problem, ResultsError};
 use super::table::{BadValue, Row, Rows};
 use super::{RunRow, SCHEMA_VERSION, sanity};
 use crate::csv_reader::{self, Cause, CsvError, Failure};
@@ -19,14 +18,6 @@ const MAX_PROBLEMS: usize = 20;
 /// The most listed problems with the same reason.
 const MAX_SAME_REASON: usize = 3;
 
-/// Why a row is left out.
-enum RowDefect {
-    /// The row has this later format version.
-    Newer(u64),
-    /// The row cannot be parsed.
-    CsvError(CsvError),
-}
-
 /// Reads a whole file. Bad rows are left out and listed; a row of a later format version is an
 /// error.
 pub(super) fn read<T: Row>(directory: &Path) -> Result<Rows<T>, ResultsError> {
@@ -37,14 +28,8 @@ pub(super) fn read<T: Row>(directory: &Path) -> Result<Rows<T>, ResultsError> {
     visit_rows(&directory.join(T::FILE), |line, row| {
         match row {
             Ok(row) => table.rows.push((line, row)),
-            Err(RowDefect::Newer(version)) => {
-                return Err(ResultsError::Newer {
-                    file: T::FILE.to_owned(),
-                    line,
-                    found: version.to_string(),
-                });
-            }
-            Err(defect) => table.problems.push(problem::<T>(line, defect)),
+            Err(newer @ ResultsError::Newer { .. }) => return Err(newer),
+            Err(error) => table.problems.push(error.into()),
         }
         Ok(())
     })?;
@@ -65,8 +50,8 @@ pub fn for_each_row<T: Row>(
     visit_rows(file, |line, row| {
         match row {
             Ok(row) => each(line, row),
-            Err(defect) => {
-                let problem = problem::<T>(line, defect);
+            Err(error) => {
+                let problem = Problem::from(error);
                 let same_reason = problems
                     .iter()
                     .filter(|listed| listed.reason == problem.reason);
@@ -86,52 +71,49 @@ pub fn for_each_row<T: Row>(
     Ok(problems)
 }
 
-fn problem<T: Row>(line: u64, defect: RowDefect) -> Problem {
-    Problem {
-        file: T::FILE.to_owned(),
-        line: Some(line),
-        reason: match defect {
-            RowDefect::Newer(version) => newer_version_message(&version.to_string()).into(),
-            RowDefect::CsvError(error) => error.into(),
-        },
-    }
-}
-
 /// Passes every row to `each`, or what is wrong with it, until `each` fails. A last row without a
 /// line break is passed on, and then a warning about it.
 fn visit_rows<T: Row>(
     path: &Path,
-    mut each: impl FnMut(u64, Result<T, RowDefect>) -> Result<(), ResultsError>,
+    mut each: impl FnMut(u64, Result<T, ResultsError>) -> Result<(), ResultsError>,
 ) -> Result<(), ResultsError> {
     let io_error = |error| ResultsError::io("read", path)(error);
+    let bad_line =
+        |line, cause| ResultsError::unreadable(T::FILE, Some(line), CsvError::from(cause));
     let file = open(T::FILE, path)?;
-    let mut reader = csv_reader::open(file, T::columns(), T::optional_columns()).map_err(
-        |failure| match failure {
-            Failure::Io(error) => io_error(error),
-            Failure::Line(line, error) => ResultsError::unreadable(T::FILE, Some(line), error),
-        },
-    )?;
+    let opened = csv_reader::open(file, T::columns(), T::optional_columns());
+    let mut reader = opened.map_err(|failure| match failure {
+        Failure::Io(error) => io_error(error),
+        Failure::Line(line, cause) => bad_line(line, cause),
+    })?;
     while let Some((line, row)) = reader.next().map_err(io_error)? {
         let may_be_cut_off = row.as_ref().is_ok_and(csv_reader::RawRow::may_be_cut_off);
-        let row = row.map_err(RowDefect::CsvError).and_then(|row| parse(&row));
+        let row = match row {
+            Ok(row) => parse(&row, line),
+            Err(cause) => Err(bad_line(line, cause)),
+        };
         let warn = may_be_cut_off && row.is_ok();
         each(line, row)?;
         if warn {
-            each(line, Err(RowDefect::CsvError(Cause::NoLineBreak.into())))?;
+            each(line, Err(bad_line(line, Cause::NoLineBreak)))?;
         }
     }
     Ok(())
 }
 
-fn parse<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, RowDefect> {
+fn parse<T: Row>(row: &csv_reader::RawRow<'_>, line: u64) -> Result<T, ResultsError> {
     // The version is the first column of every file. The other columns of a later version may
     // differ.
     if let Some(version) = row.first_number()
         && version > u64::from(SCHEMA_VERSION)
     {
-        return Err(RowDefect::Newer(version));
+        return Err(ResultsError::Newer {
+            file: T::FILE.to_owned(),
+            line,
+            found: version.to_string(),
+        });
     }
-    read_and_check(row).map_err(RowDefect::CsvError)
+    read_and_check(row).map_err(|error| ResultsError::unreadable(T::FILE, Some(line), error))
 }
 
 /// Reads a row of a known version, and checks its values.
@@ -153,10 +135,7 @@ fn read_and_check<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, CsvError> {
 
 /// Opens a regular file of an allowed size. Reading a pipe or a device could block forever.
 fn open(file: &str, path: &Path) -> Result<File, ResultsError> {
-    let io_error = |error: std::io::Error| match error.kind() {
-        ErrorKind::NotFound => ResultsError::unreadable(file, None, "there is no such file"),
-        _ => ResultsError::io("read", path)(error),
-    };
+    let io_error = |error| ResultsError::reading(file, path, error);
     let metadata = fs::metadata(path).map_err(io_error)?;
     if !metadata.is_file() {
         let reason = "it is not a regular file";

@@ -64,31 +64,86 @@ impl Recorded {
         repeated: &BTreeSet<String>,
     ) -> Result<Recorded, Vec<Problem>> {
         let finished = finished_runs(directory).map_err(|error| vec![Problem::from(error)])?;
-        let mut reader = RecordedReader {
-            directory,
-            planned,
+        let mut recorded = Recorded {
+            directory: directory.clone(),
             finished: &finished - repeated,
             changed: Vec::new(),
-            problems: Vec::new(),
         };
-        reader.read(|row: &RunLine| &row.run_id);
-        reader.read(|row: &IntervalRow| &row.run_id);
-        reader.read(|row: &ClusterRow| &row.run_id);
-        reader.read(|row: &StageRow| &row.run_id);
-        reader.read(|row: &RefusalRow| &row.run_id);
-        reader.read(|row: &PositionRow| &row.run_id);
-        reader.read(|row: &FaultRow| &row.run_id);
-        reader.read(|row: &EventRow| &row.run_id);
-        reader.read(|row: &ElectionRow| &row.run_id);
-        reader.read(|row: &GeneratorRow| &row.run_id);
-        if !reader.problems.is_empty() {
-            return Err(reader.problems);
+        let problems = [
+            recorded.read_file(planned, |row: &RunLine| &row.run_id),
+            recorded.read_file(planned, |row: &IntervalRow| &row.run_id),
+            recorded.read_file(planned, |row: &ClusterRow| &row.run_id),
+            recorded.read_file(planned, |row: &StageRow| &row.run_id),
+            recorded.read_file(planned, |row: &RefusalRow| &row.run_id),
+            recorded.read_file(planned, |row: &PositionRow| &row.run_id),
+            recorded.read_file(planned, |row: &FaultRow| &row.run_id),
+            recorded.read_file(planned, |row: &EventRow| &row.run_id),
+            recorded.read_file(planned, |row: &ElectionRow| &row.run_id),
+            recorded.read_file(planned, |row: &GeneratorRow| &row.run_id),
+        ]
+        .concat();
+        if !problems.is_empty() {
+            return Err(problems);
         }
-        Ok(Recorded {
-            directory: directory.clone(),
-            finished: reader.finished,
-            changed: reader.changed,
-        })
+        Ok(recorded)
+    }
+
+    /// Reads the CSV file of `T`, if it exists, and keeps the rows of finished runs. `runs.csv` is
+    /// known to exist. Returns the problems.
+    fn read_file<T: Row>(
+        &mut self,
+        planned: &BTreeSet<String>,
+        run_of: impl Fn(&T) -> &str,
+    ) -> Vec<Problem> {
+        let path = self.directory.path().join(T::FILE);
+        let old_contents = match fs::read(&path) {
+            Ok(old_contents) => old_contents,
+            Err(error) if error.kind() == ErrorKind::NotFound => return Vec::new(),
+            Err(error) => return vec![ResultsError::io("read", &path)(error).into()],
+        };
+        let mut problems = Vec::new();
+        let mut writer = csv::WriterBuilder::new()
+            .has_headers(false)
+            .from_writer(Vec::new());
+        let infallible = "a vector takes every byte, and every row has a CSV form";
+        writer.write_record(T::columns()).expect(infallible);
+        writer.flush().expect(infallible);
+        // Skip a file that has only the header, or the part of the header that a crash has left.
+        if !writer.get_ref().starts_with(&old_contents) {
+            let mut unplanned = BTreeSet::new();
+            let read = self.directory.for_each(|line, row: T| {
+                let run = run_of(&row);
+                if self.finished.contains(run) {
+                    writer.serialize(&row).expect(infallible);
+                }
+                if !planned.contains(run) && !unplanned.contains(run) {
+                    unplanned.insert(run.to_owned());
+                    let reason = format!("the suite has no run {run}");
+                    problems.push(Problem::new(T::FILE, Some(line), reason));
+                }
+            });
+            match read {
+                Ok(mut unread) => {
+                    // A last row without a line break was still read, so it is not lost. The new
+                    // file has the line break.
+                    let no_line_break = Reason::from(CsvError::from(Cause::NoLineBreak));
+                    unread.retain(|problem| problem.reason != no_line_break);
+                    if ends_in_unfinished_run::<T>(&old_contents, &self.finished) {
+                        unread.retain(|problem| problem.reason != Reason::HalfWrittenLine);
+                    }
+                    problems.extend(unread);
+                }
+                Err(error) => problems.push(error.into()),
+            }
+        }
+        let contents = writer.into_inner().expect(infallible);
+        if contents != old_contents {
+            self.changed.push(ChangedFile {
+                name: T::FILE,
+                contents,
+            });
+        }
+        problems
     }
 
     /// The finished runs.
@@ -182,76 +237,6 @@ fn finished_runs(directory: &ResultDir) -> Result<BTreeSet<String>, ResultsError
         }
     })?;
     Ok(finished)
-}
-
-/// The state of [`Recorded::read`] while it reads the CSV files one after the other.
-struct RecordedReader<'a> {
-    directory: &'a ResultDir,
-    planned: &'a BTreeSet<String>,
-    finished: BTreeSet<String>,
-    changed: Vec<ChangedFile>,
-    problems: Vec<Problem>,
-}
-
-impl RecordedReader<'_> {
-    /// Reads the CSV file of `T`, if it exists, and keeps the rows of finished runs. `runs.csv` is
-    /// known to exist.
-    fn read<T: Row>(&mut self, run_of: impl Fn(&T) -> &str) {
-        let path = self.directory.path().join(T::FILE);
-        let old_contents = match fs::read(&path) {
-            Ok(old_contents) => old_contents,
-            Err(error) if error.kind() == ErrorKind::NotFound => return,
-            Err(error) => {
-                let error = ResultsError::io("read", &path)(error);
-                self.problems.push(error.into());
-                return;
-            }
-        };
-        let mut writer = csv::WriterBuilder::new()
-            .has_headers(false)
-            .from_writer(Vec::new());
-        let infallible = "a vector takes every byte, and every row has a CSV form";
-        writer.write_record(T::columns()).expect(infallible);
-        writer.flush().expect(infallible);
-        // Skip a file that has only the header, or the part of the header that a crash has left.
-        if !writer.get_ref().starts_with(&old_contents) {
-            let mut unplanned = BTreeSet::new();
-            let read = self.directory.for_each(|line, row: T| {
-                let run = run_of(&row);
-                if self.finished.contains(run) {
-                    writer.serialize(&row).expect(infallible);
-                }
-                if !self.planned.contains(run) && !unplanned.contains(run) {
-                    unplanned.insert(run.to_owned());
-                    self.problems.push(Problem {
-                        file: T::FILE.to_owned(),
-                        line: Some(line),
-                        reason: format!("the suite has no run {run}").into(),
-                    });
-                }
-            });
-            match read {
-                Ok(mut problems) => {
-                    // A last row without a line break was still read, so it is not lost. The new
-                    // file has the line break.
-                    let no_line_break = Reason::from(CsvError::from(Cause::NoLineBreak));
-                    problems.retain(|problem| problem.reason != no_line_break);
-                    if ends_in_unfinished_run::<T>(&old_contents, &self.finished) {
-                        problems.retain(|problem| !problem.is_half_written_line());
-                    }
-                    self.problems.extend(problems);
-                }
-                Err(error) => self.problems.push(error.into()),
-            }
-        }
-        let contents = writer.into_inner().expect(infallible);
-        if contents != old_contents {
-            self.changed.push(ChangedFile {
-                name: T::FILE,
-                contents,
-            });
-        }
-    }
 }
 
 /// Whether a half-written last line belongs to an unfinished run, so that it may be removed.

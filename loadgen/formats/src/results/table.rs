@@ -151,7 +151,6 @@ pub(super) fn check_finite(column: &'static str, value: Option<f64>) -> Result<(
 /// Appends rows to their file and syncs it. The rows before them stay as they are.
 pub(super) fn append<T: Row>(directory: &Path, rows: &[T]) -> Result<(), ResultsError> {
     let name = T::FILE;
-    let columns = T::columns();
     let path = directory.join(name);
     let io_error = |action| ResultsError::io(action, &path);
     let mut options = OpenOptions::new();
@@ -164,12 +163,12 @@ pub(super) fn append<T: Row>(directory: &Path, rows: &[T]) -> Result<(), Results
         .from_writer(Vec::new());
     if length == 0 {
         writer
-            .write_record(columns)
+            .write_record(T::columns())
             .expect("a vector takes every byte");
-    } else if let Some(AppendObstacle { line, reason }) =
-        why_cannot_append(&mut file, length, columns).map_err(io_error("read"))?
+    } else if let Some(problem) =
+        why_cannot_append::<T>(&mut file, length).map_err(io_error("read"))?
     {
-        return Err(ResultsError::unreadable(name, line, reason));
+        return Err(ResultsError::Unreadable(problem));
     }
     for row in rows {
         writer.serialize(row).map_err(|error| {
@@ -186,19 +185,9 @@ pub(super) fn append<T: Row>(directory: &Path, rows: &[T]) -> Result<(), Results
         })
 }
 
-/// Why no rows can be appended to a file.
-struct AppendObstacle {
-    line: Option<u64>,
-    reason: &'static str,
-}
-
 /// Checks that the file has the expected header and ends with a line break.
-fn why_cannot_append(
-    file: &mut File,
-    length: u64,
-    columns: &[&str],
-) -> io::Result<Option<AppendObstacle>> {
-    let header = columns.join(",");
+fn why_cannot_append<T: Row>(file: &mut File, length: u64) -> io::Result<Option<Problem>> {
+    let header = T::columns().join(",");
     let mut start = vec![0; header.len() + 2];
     file.rewind()?;
     let read = io::Read::by_ref(file)
@@ -208,10 +197,7 @@ fn why_cannot_append(
     if !line_end.is_some_and(|line_end| line_end.starts_with(b"\n") || line_end == b"\r\n") {
         let reason = "its columns differ from this version's, or another program saved it: use \
                       a new result directory";
-        return Ok(Some(AppendObstacle {
-            line: Some(1),
-            reason,
-        }));
+        return Ok(Some(Problem::new(T::FILE, Some(1), reason)));
     }
     let mut last = [0];
     file.seek(SeekFrom::Start(length - 1))?;
@@ -221,7 +207,7 @@ fn why_cannot_append(
     }
     let reason =
         "the last line lacks the line break at its end: add the line break, or remove the line";
-    Ok(Some(AppendObstacle { line: None, reason }))
+    Ok(Some(Problem::of_file(T::FILE, reason)))
 }
 
 #[cfg(test)]

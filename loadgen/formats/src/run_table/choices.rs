@@ -80,10 +80,6 @@ impl FromStr for Choices {
 impl Choices {
     /// Returns `--each-row`, `--columns` and `--decimal` with their values, not quoted.
     pub fn arguments(&self) -> Vec<String> {
-        let each_row = self.each_row.map(|kind| match kind {
-            RowKind::Request => "request",
-            RowKind::Trial => "trial",
-        });
         let mut pairs: Vec<String> = self
             .names
             .iter()
@@ -92,23 +88,19 @@ impl Choices {
         if let Some(unit) = self.unit {
             pairs.push(format!("unit={unit}"));
         }
-        let columns = if pairs.is_empty() {
-            None
-        } else {
-            Some(pairs.join(","))
-        };
-        let decimal = self
-            .decimal
-            .map(|mark| if mark == ',' { "comma" } else { "point" });
         let mut arguments = Vec::new();
-        for (option, value) in [
-            ("--each-row", each_row),
-            ("--columns", columns.as_deref()),
-            ("--decimal", decimal),
-        ] {
-            if let Some(value) = value {
-                arguments.extend([option.to_owned(), value.to_owned()]);
-            }
+        let mut add =
+            |option: &str, value: &str| arguments.extend([option, value].map(str::to_owned));
+        match self.each_row {
+            Some(RowKind::Request) => add("--each-row", "request"),
+            Some(RowKind::Trial) => add("--each-row", "trial"),
+            None => {}
+        }
+        if !pairs.is_empty() {
+            add("--columns", &pairs.join(","));
+        }
+        if let Some(mark) = self.decimal {
+            add("--decimal", if mark == ',' { "comma" } else { "point" });
         }
         arguments
     }

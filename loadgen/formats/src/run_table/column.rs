@@ -19,9 +19,10 @@ use crate::csv_reader::{Cause, truncated};
 const TOO_LARGE: f64 = 1e18;
 
 /// Why a column has its meaning.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Basis {
     /// The meaning is inferred from the column's name or text cells.
+    #[default]
     ByName,
     /// The user has set the meaning with `--columns`.
     Chosen,
@@ -40,7 +41,7 @@ pub enum Basis {
 }
 
 /// A column with its cells.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Column {
     /// The name in the file.
     pub name: String,
@@ -80,21 +81,7 @@ impl Column {
     pub(super) fn new(name: String) -> Column {
         Column {
             name,
-            meaning: Meaning::Ignore,
-            basis: Basis::ByName,
-            series: String::new(),
-            texts: Vec::new(),
-            numbers: Vec::new(),
-            lines: Vec::new(),
-            latencies: Vec::new(),
-            has_names: false,
-            is_from_path: false,
-            unit: None,
-            is_pivoted: false,
-            is_partial: false,
-            is_flag: false,
-            has_ends: false,
-            is_labelled_errors: false,
+            ..Column::default()
         }
     }
 
@@ -410,7 +397,7 @@ impl Column {
         }
     }
 
-    fn bad_cell(&self, cause: Cause, line: &Line) -> Refusal {
+    pub(super) fn bad_cell(&self, cause: Cause, line: &Line) -> Refusal {
         match cause {
             Cause::Ambiguous(text) => Refusal::DecimalMark(line.clone(), self.name.clone(), text),
             cause => Refusal::Cell(line.clone(), self.name.clone(), cause),
@@ -455,7 +442,23 @@ pub(super) fn groups<'c>(
 }
 
 /// Groups the rows that agree in all columns whose meaning satisfies `is_key`.
-pub(super) fn groups_by(columns: &[Column], is_key: impl Fn(Meaning) -> bool) -> Vec<Vec<usize>> {
-    let keys = columns.iter().filter(|column| is_key(column.meaning));
-    groups(columns[0].texts.len(), keys)
+pub(super) fn groups_by(columns: &[Column], is_key: fn(Meaning) -> bool) -> Vec<Vec<usize>> {
+    groups(columns[0].texts.len(), having(columns, is_key))
+}
+
+/// Returns the columns whose meaning satisfies `is_wanted`.
+pub(super) fn having(
+    columns: &[Column],
+    is_wanted: fn(Meaning) -> bool,
+) -> impl Iterator<Item = &Column> {
+    columns
+        .iter()
+        .filter(move |column| is_wanted(column.meaning))
+}
+
+/// Returns the positions of the columns that satisfy `is_wanted`.
+pub(super) fn positions(columns: &[Column], is_wanted: impl Fn(&Column) -> bool) -> Vec<usize> {
+    (0..columns.len())
+        .filter(|at| is_wanted(&columns[*at]))
+        .collect()
 }

@@ -103,12 +103,8 @@ fn add_column(by_source: &mut [MarkEvidence], column: &Column) {
 /// Refuses a column with a cell that can still be read in two ways.
 pub(super) fn check(column: &Column) -> Result<(), Refusal> {
     for (text, line) in zip(&column.texts, &column.lines) {
-        if let Err(Cause::Ambiguous(text)) = real(without_unit(text), line.decimal) {
-            return Err(Refusal::DecimalMark(
-                line.clone(),
-                column.name.clone(),
-                text,
-            ));
+        if let Err(cause @ Cause::Ambiguous(_)) = real(without_unit(text), line.decimal) {
+            return Err(column.bad_cell(cause, line));
         }
     }
     Ok(())

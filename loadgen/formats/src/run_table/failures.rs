@@ -66,20 +66,15 @@ struct Verdicts {
     outcomes: Vec<Option<Outcome>>,
 }
 
-/// Why requests count as failed, and where the columns disagree.
-pub(super) struct Decision {
-    pub(super) failures: Vec<Failures>,
-    pub(super) conflicts: Vec<StatusConflict>,
-}
-
 /// Fills in the failures and error rates of `rows`. The columns have a cell for each of them.
+/// Returns why requests count as failed, and where the columns disagree.
 pub(super) fn decide(
     columns: &mut [Column],
     rows: &mut [RowCounts],
     outcome_columns: &[OutcomeColumn],
     tallies: &[ValueCounts],
     sources: &[Source<'_>],
-) -> Decision {
+) -> (Vec<Failures>, Vec<StatusConflict>) {
     let mut verdicts = read_verdicts(columns, rows, outcome_columns, sources);
     let conflicts = find_conflicts(columns, rows, outcome_columns, &verdicts);
     verdicts.extend(
@@ -101,10 +96,7 @@ pub(super) fn decide(
     if rows.iter().all(|row| row.failed == 0)
         && !can_show_success(outcome_columns, columns, tallies)
     {
-        return Decision {
-            failures: Vec::new(),
-            conflicts,
-        };
+        return (Vec::new(), conflicts);
     }
     set_error_rates(columns, rows, &open_rows);
     let all_rows: Vec<usize> = (0..rows.len()).collect();
@@ -116,10 +108,7 @@ pub(super) fn decide(
             unknown_values: verdicts.values(Outcome::Unknown, columns, &open_rows),
         })
         .collect();
-    Decision {
-        failures,
-        conflicts,
-    }
+    (failures, conflicts)
 }
 
 /// Compares each overruled column of statuses with the successes, unless the user has decided.

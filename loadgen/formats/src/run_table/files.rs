@@ -236,9 +236,9 @@ fn open_file(
             Ok(file)
         }
         Err(Failure::Io(error)) => Err(unreadable(error)),
-        Err(Failure::Line(number, error)) => {
+        Err(Failure::Line(number, cause)) => {
             line.number = number;
-            Err(Refusal::Line(line.clone(), error.cause))
+            Err(Refusal::Line(line.clone(), cause))
         }
     }
 }
@@ -342,8 +342,8 @@ impl Source<'_> {
             line.number = number;
             let row = match row {
                 Ok(row) => row,
-                Err(error) => {
-                    skipped.add_if_cut_off(&line, error.cause)?;
+                Err(cause) => {
+                    skipped.add_if_cut_off(&line, cause)?;
                     continue;
                 }
             };
@@ -418,34 +418,23 @@ struct RemarkFinder<'s> {
 
 impl<'s> RemarkFinder<'s> {
     fn new(source: &'s Source<'s>, header: &[String]) -> Self {
-        let mut finder = RemarkFinder {
+        let choices = source.choices;
+        let positions = |is_wanted: &dyn Fn(&str) -> bool| -> Vec<usize> {
+            let columns = zip(header, &source.positions).filter(|(name, _)| is_wanted(name));
+            columns.map(|(_, position)| *position).collect()
+        };
+        let is_label = |name: &str| choices.explicit_meaning(name) == Some(Meaning::Label);
+        RemarkFinder {
             source,
             header: header.to_vec(),
-            is_long_form: long_form::value_column(header, source.choices).is_some(),
-            total_positions: Vec::new(),
-            metric_positions: Vec::new(),
-            trial_positions: Vec::new(),
-            time_positions: Vec::new(),
-            start_position: None,
-        };
-        for (name, &position) in zip(header, &source.positions) {
-            if source.choices.explicit_meaning(name) != Some(Meaning::Label) {
-                finder.total_positions.push(position);
-            }
-            if names_metric(name, source.choices) {
-                finder.metric_positions.push(position);
-            }
-            if source.choices.meaning(name) == Some(Meaning::Trial) {
-                finder.trial_positions.push(position);
-            }
-            if source.choices.is_for_jmeter && jmeter::is_time(name) {
-                finder.time_positions.push(position);
-            }
-            if source.choices.is_for_jmeter && jmeter::is_start(name) {
-                finder.start_position = Some(position);
-            }
+            is_long_form: long_form::value_column(header, choices).is_some(),
+            total_positions: positions(&|name| !is_label(name)),
+            metric_positions: positions(&|name| names_metric(name, choices)),
+            trial_positions: positions(&|name| choices.meaning(name) == Some(Meaning::Trial)),
+            time_positions: positions(&|name| choices.is_for_jmeter && jmeter::is_time(name)),
+            start_position: positions(&|name| choices.is_for_jmeter && jmeter::is_start(name))
+                .pop(),
         }
-        finder
     }
 
     /// `width` says whether the row has as many fields as the header.

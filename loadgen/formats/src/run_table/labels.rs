@@ -12,14 +12,12 @@
 //! 5. A column that changes only where the settings do is a label too, because it is confounded
 //!    with them.
 
-use std::collections::BTreeSet;
-
 use super::cells::{UNNAMED, is_number};
-use super::column::{Basis, Column, groups, groups_by};
+use super::column::{Basis, Column, groups, groups_by, having, positions};
 use super::error::Refusal;
 use super::flaws::has_result;
 use super::names::{Meaning, is_missing, is_percentage};
-use super::spelling;
+use super::{paths, spelling};
 
 /// The most settings that vary. The report compares along each.
 pub(super) const MAX_SETTINGS: usize = 32;
@@ -57,9 +55,7 @@ pub(super) fn find(columns: &mut [Column]) -> Result<(), Refusal> {
     let guessed_value_counts = label_distinguishing_columns(columns, &candidates)?;
     let configurations = label_even_splits(columns, &candidates, has_trial_numbers);
     label_dependent_columns(columns, &candidates, &configurations, &guessed_value_counts);
-    let varied = columns
-        .iter()
-        .filter(|column| column.meaning.is_setting() && column.varies());
+    let varied = having(columns, Meaning::is_setting).filter(|column| column.varies());
     check_setting_count(varied.count())
 }
 
@@ -144,12 +140,9 @@ fn label_even_splits(
 ) -> Vec<Vec<usize>> {
     let mut configurations = groups_by(columns, Meaning::is_setting);
     // A rate of failures may be one that the experiment has injected.
-    let may_be_faults = |position: &usize| {
-        columns[*position].meaning == Meaning::Errors
-            && columns[*position].basis == Basis::ByName
-            && is_round(&columns[*position])
-    };
-    let faults: Vec<usize> = (0..columns.len()).filter(may_be_faults).collect();
+    let faults = positions(columns, |column| {
+        column.meaning == Meaning::Errors && column.basis == Basis::ByName && is_round(column)
+    });
     let candidate_positions = candidates.iter().map(|candidate| candidate.position);
     for position in candidate_positions.chain(faults) {
         let column = &columns[position];
@@ -223,16 +216,10 @@ fn has_sweep_pattern(column: &Column, runs: &[Vec<usize>]) -> bool {
 /// Whether the values count up without a gap, as those of requests and clients do: `0, 1, 2, 3` or
 /// `c1, c2, c3, c4`.
 pub(super) fn is_counter(column: &Column) -> bool {
-    let trailing_number = |text: &String| {
-        text.rsplit(|c: char| !c.is_ascii_digit())
-            .next()?
-            .parse()
-            .ok()
-    };
-    let numbers: Option<BTreeSet<u64>> = column.texts.iter().map(trailing_number).collect();
-    let numbers = numbers.unwrap_or_default();
-    let ends = numbers.first().zip(numbers.last());
-    numbers.len() > 3 && ends.is_some_and(|(first, last)| last - first < numbers.len() as u64)
+    let texts = column.texts.iter();
+    let endings = texts.filter_map(|text| text.rsplit(|c: char| !c.is_ascii_digit()).next());
+    let numbers = paths::sorted_numbers(endings);
+    numbers.len() > 3 && paths::count_up(&numbers)
 }
 
 /// Marks a label from the paths as dependent if the settings in the files already determine it.
@@ -271,13 +258,11 @@ fn classify_by_name(column: &mut Column) {
         && !column.is_pivoted
         && !column.is_from_path
         && column.words().is_setting()
+        && column.varies()
+        && !column.has_text()
+        && looks_chosen(column)
     {
-        let looks_chosen = column.varies() && !column.has_text() && looks_chosen(column);
-        column.meaning = if looks_chosen {
-            Meaning::Label
-        } else {
-            Meaning::Ignore
-        };
+        column.meaning = Meaning::Label;
     }
 }
 
@@ -502,16 +487,14 @@ fn is_sweep(column: &Column) -> bool {
 }
 
 /// Whether at least three different numbers only rise or only fall.
-fn is_monotonic(mut numbers: Vec<f64>) -> bool {
+pub(super) fn is_monotonic(mut numbers: Vec<f64>) -> bool {
     numbers.dedup();
     numbers.len() > 2 && (numbers.is_sorted() || numbers.iter().rev().is_sorted())
 }
 
 /// Treats the rate as the offered load, if a configuration's rows form a latency-throughput curve.
 pub(super) fn find_load(columns: &mut [Column]) {
-    let rates: Vec<usize> = (0..columns.len())
-        .filter(|at| columns[*at].meaning == Meaning::Rate)
-        .collect();
+    let rates = positions(columns, |column| column.meaning == Meaning::Rate);
     let [at] = rates[..] else { return };
     let rate = &columns[at];
     let is_curve = |rows: &&Vec<usize>| {

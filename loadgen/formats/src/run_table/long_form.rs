@@ -140,10 +140,6 @@ pub(super) fn pivot(
         .filter(is_kept)
         .map(|at| &columns[at])
         .collect();
-    let is_key: Vec<bool> = kept
-        .iter()
-        .map(|column| is_key_column(column, choices))
-        .collect();
     let has_statistics: Vec<bool> = kept
         .iter()
         .map(|column| is_statistic_column(column, choices))
@@ -153,13 +149,11 @@ pub(super) fn pivot(
         .iter()
         .map(|column| Column {
             is_from_path: column.is_from_path,
+            // A column that is not a key keeps only the cell of a row's first metric.
+            is_partial: !is_key_column(column, choices),
             ..Column::new(column.name.clone())
         })
         .collect();
-    // A column that is not a key keeps only the cell of a row's first metric.
-    for (column, is_key) in wide.iter_mut().zip(&is_key) {
-        column.is_partial = !is_key;
-    }
     let mut rows_of_key: HashMap<Vec<&str>, Vec<usize>> = HashMap::new();
     let mut occurrences: HashMap<(Vec<&str>, usize), usize> = HashMap::new();
     let mut first_lines: Vec<&Line> = Vec::new();
@@ -202,8 +196,8 @@ pub(super) fn pivot(
         }
         let key: Vec<&str> = cells
             .iter()
-            .zip(&is_key)
-            .filter(|(_, is_key)| **is_key)
+            .zip(&wide)
+            .filter(|(_, column)| !column.is_partial)
             .map(|(cell, _)| *cell)
             .collect();
         let occurrence = occurrences.entry((key.clone(), target)).or_default();
@@ -220,5 +214,5 @@ pub(super) fn pivot(
         wide[target].lines[rows[*occurrence]] = line.clone();
         *occurrence += 1;
     }
-    Ok(if wide.is_empty() { columns } else { wide })
+    Ok(wide)
 }

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 
 use super::cells::{Cells, MAX_LABEL_CHARS, begins_number, is_number, is_too_long};
 use super::choices::{Choices, RowKind};
-use super::column::{Basis, Column};
+use super::column::{Basis, Column, having};
 use super::error::Refusal;
 use super::files::PATH_PREFIX;
 use super::long_form::{VALUES, metric_column};
@@ -42,14 +42,10 @@ pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal
     }
     name_series(columns);
     check_units(columns)?;
-    if columns
-        .iter()
-        .any(|column| column.meaning.is_rate_or_latency())
-    {
-        Ok(())
-    } else {
-        Err(explain_missing_metrics(columns, choices, listed_names))
+    if having(columns, Meaning::is_rate_or_latency).count() == 0 {
+        return Err(explain_missing_metrics(columns, choices, listed_names));
     }
+    Ok(())
 }
 
 /// Returns the most specific error for a table without a rate or a latency.
@@ -209,9 +205,8 @@ fn resolve_competing_rates(columns: &mut [Column]) -> Result<(), Refusal> {
 
 /// Ignores columns that are named like latencies, but are copies, added delays or not times.
 fn ignore_false_latencies(columns: &mut [Column]) {
-    let has_unqualified_metric = columns
-        .iter()
-        .any(|column| column.meaning.is_rate_or_latency() && column.series.is_empty());
+    let has_unqualified_metric =
+        having(columns, Meaning::is_rate_or_latency).any(|column| column.series.is_empty());
     let mut latencies = with_meaning(columns, Meaning::is_latency);
     let is_plain_statistic =
         |column: &&mut Column| column.meaning.is_latency_statistic() && column.series.is_empty();
@@ -286,10 +281,7 @@ fn name_series(columns: &mut [Column]) {
 /// because the table does not say which metric they belong to.
 fn check_units(columns: &[Column]) -> Result<(), Refusal> {
     let has_rate = columns.iter().any(|column| column.meaning == Meaning::Rate);
-    let latencies: Vec<&Column> = columns
-        .iter()
-        .filter(|column| column.meaning.is_latency())
-        .collect();
+    let latencies: Vec<&Column> = having(columns, Meaning::is_latency).collect();
     let without_unit = latencies
         .iter()
         .find(|column| column.words().unit().is_none());

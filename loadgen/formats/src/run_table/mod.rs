@@ -69,7 +69,7 @@ pub use aggregates::Aggregate;
 use cells::{MAX_LABEL_CHARS, is_too_long};
 pub use choices::{Choices, RowKind, option, path_argument};
 pub use column::{Basis, Column};
-use column::{groups, groups_by};
+use column::{groups, groups_by, having};
 use error::Refusal;
 pub use error::TableError;
 pub use failures::{Failures, RowCounts};
@@ -151,26 +151,20 @@ impl RunTable {
                 column.numbers.fill(None);
             }
         }
-        let metrics = columns
-            .iter()
-            .filter(|column| column.meaning.is_measurement());
-        if metrics.count() > MAX_METRICS {
+        if having(&columns, Meaning::is_measurement).count() > MAX_METRICS {
             return Err(Refusal::TooWide(MAX_METRICS, "metrics"));
         }
         let configurations = groups_by(&columns, Meaning::is_setting);
-        let rates_and_latencies = columns
-            .iter()
-            .filter(|column| column.meaning.is_rate_or_latency());
-        let labels = columns.iter().filter(|column| column.meaning.is_setting());
-        let mut labels = labels.flat_map(|column| zip(&column.texts, &column.lines));
-        if rates_and_latencies
-            .flat_map(|column| &column.numbers)
-            .all(Option::is_none)
-        {
+        let labels = having(&columns, Meaning::is_setting);
+        let is_empty = |column: &Column| column.numbers.iter().all(Option::is_none);
+        let long_label = labels
+            .flat_map(|column| zip(&column.texts, &column.lines))
+            .find(|(text, _)| is_too_long(text));
+        if having(&columns, Meaning::is_rate_or_latency).all(is_empty) {
             return Err(Refusal::NoRows);
         } else if configurations.len() > MAX_CONFIGURATIONS {
             return Err(Refusal::TooMany(MAX_CONFIGURATIONS, "configurations"));
-        } else if let Some((_, line)) = labels.find(|(text, _)| is_too_long(text)) {
+        } else if let Some((_, line)) = long_label {
             return Err(Refusal::TooLong(line.clone(), MAX_LABEL_CHARS));
         }
         Ok(RunTable {
@@ -335,9 +329,7 @@ fn read_trials(
 fn resembles_request_log(table: &RunTable, choices: &Choices) -> bool {
     let columns = &table.columns;
     let configurations = &table.configurations;
-    let mut metrics = columns
-        .iter()
-        .filter(|column| column.meaning.is_rate_or_latency());
+    let mut metrics = having(columns, Meaning::is_rate_or_latency);
     let has_only_raw_latencies = metrics.all(|column| column.meaning == Meaning::Latency);
     if has_only_raw_latencies && table.runs() > configurations.len().min(MAX_TRIALS) {
         return true;
@@ -350,9 +342,7 @@ fn resembles_request_log(table: &RunTable, choices: &Choices) -> bool {
 
 /// Refuses a likely request log. The geometric mean of its rows would hide the tail.
 fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
-    let metrics = columns
-        .iter()
-        .filter(|column| column.meaning.is_rate_or_latency());
+    let metrics = having(columns, Meaning::is_rate_or_latency);
     let (raw_latencies, aggregates): (Vec<_>, Vec<_>) =
         metrics.partition(|column| column.meaning == Meaning::Latency);
     let Some(latency) = raw_latencies.first() else {
@@ -370,9 +360,7 @@ fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
             && column.basis != Basis::Chosen
             && (column.frequencies().len() > MAX_TRIALS || labels::is_counter(column))
     };
-    let settings = columns
-        .iter()
-        .filter(|column| column.meaning.is_setting() && !is_id(column));
+    let settings = having(columns, Meaning::is_setting).filter(|column| !is_id(column));
     // A measured rate differs between trials. A log can only repeat it in each row.
     let row_groups = groups(
         latency.texts.len(),

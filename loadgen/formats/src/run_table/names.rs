@@ -9,7 +9,9 @@ use crate::csv_reader::number::real;
 use crate::places::unit::symbol;
 
 /// What a column holds. The variants are in the order of a report's columns.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Display, EnumString, VariantNames)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Display, EnumString, VariantNames,
+)]
 #[strum(serialize_all = "lowercase", ascii_case_insensitive)]
 pub enum Meaning {
     /// A setting other than the replicas, the clients and the offered load.
@@ -25,6 +27,7 @@ pub enum Meaning {
     /// The start or the end of a request.
     Time,
     /// Nothing that a report uses.
+    #[default]
     Ignore,
     /// A number or a share of failed operations.
     Errors,

@@ -282,13 +282,14 @@ pub(super) fn are_trial_numbers(texts: &[String]) -> bool {
 }
 
 /// Returns the distinct numbers; none unless all texts are whole numbers.
-fn sorted_numbers(texts: &[String]) -> Vec<u64> {
-    let numbers: Option<BTreeSet<u64>> = texts.iter().map(|text| text.parse().ok()).collect();
+pub(super) fn sorted_numbers(texts: impl IntoIterator<Item = impl AsRef<str>>) -> Vec<u64> {
+    let parsed = texts.into_iter().map(|text| text.as_ref().parse().ok());
+    let numbers: Option<BTreeSet<u64>> = parsed.collect();
     numbers.into_iter().flatten().collect()
 }
 
 /// Whether ascending numbers have no gap.
-fn count_up(numbers: &[u64]) -> bool {
+pub(super) fn count_up(numbers: &[u64]) -> bool {
     match *numbers {
         [] => false,
         [only] => only <= 1,

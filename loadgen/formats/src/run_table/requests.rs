@@ -10,7 +10,7 @@ use rustc_hash::FxHashMap;
 
 use super::aggregates::{Aggregate, ReducedLog};
 use super::choices::Choices;
-use super::column::{Basis, Column};
+use super::column::{Basis, Column, positions};
 use super::decimal::MarkEvidence;
 use super::error::{Refusal, TableError};
 use super::failures::{self, Failures, RowCounts};
@@ -169,7 +169,8 @@ pub(super) fn read(
     };
     let mut rows: Vec<RowCounts> = grouping.groups.iter().map(|group| group.counts).collect();
     let mut columns = grouping.reduce()?;
-    let decision = failures::decide(&mut columns, &mut rows, &outcomes, &survey.tallies, sources);
+    let (failures, conflicts) =
+        failures::decide(&mut columns, &mut rows, &outcomes, &survey.tallies, sources);
     let threads = columns.iter().find(|column| {
         choices.is_for_jmeter
             && jmeter::is_thread_count(&column.name)
@@ -190,8 +191,8 @@ pub(super) fn read(
         aggregates: reduced.aggregates(samplers),
         time_error,
         rows,
-        failures: decision.failures,
-        conflicts: decision.conflicts,
+        failures,
+        conflicts,
         jmeter_defaults,
         weakest_guesses: pooling::weakest_guesses(&columns, &survey.tallies),
         pooled,
@@ -205,7 +206,7 @@ pub(super) fn read(
 
 impl Grouping {
     fn new(mut columns: Vec<Column>, starts: Option<Starts>) -> Result<Grouping, Refusal> {
-        let latency_positions = positions(&columns, Meaning::is_latency);
+        let latency_positions = positions(&columns, |column| column.meaning.is_latency());
         if latency_positions.is_empty() {
             return Err(Refusal::NoRequestLatency(meanings::list_names(&columns)));
         }
@@ -216,7 +217,7 @@ impl Grouping {
             column.lines.clear();
         }
         Ok(Grouping {
-            setting_positions: positions(&columns, Meaning::is_setting),
+            setting_positions: positions(&columns, |column| column.meaning.is_setting()),
             starts,
             columns,
             is_constant_in_group,
@@ -323,37 +324,26 @@ impl Grouping {
             }
         }
         for (nth, &at) in self.latency_positions.iter().enumerate() {
-            let mut mean = self.columns[at].clone();
             let sorted: Vec<Arc<Latencies>> = self
                 .groups
                 .iter_mut()
                 .map(|group| Arc::new(group.take_latencies(nth)))
                 .collect();
-            mean.basis = Basis::Computed;
-            for (meaning, percentile) in PERCENTILES {
-                self.columns.push(Column {
-                    meaning,
-                    numbers: sorted
-                        .iter()
-                        .map(|group| group.percentile(percentile))
-                        .collect(),
-                    ..mean.clone()
-                });
-            }
-            mean.meaning = Meaning::Mean;
-            mean.numbers = sorted
-                .iter()
-                .map(|group| statistic(&[group], Meaning::Mean))
-                .collect();
-            mean.latencies = sorted;
-            self.columns[at] = mean;
+            let original = self.columns[at].clone();
+            let computed = |meaning| Column {
+                meaning,
+                basis: Basis::Computed,
+                numbers: sorted
+                    .iter()
+                    .map(|group| statistic(&[group], meaning))
+                    .collect(),
+                ..original.clone()
+            };
+            self.columns
+                .extend(PERCENTILES.map(|(meaning, _)| computed(meaning)));
+            self.columns[at] = computed(Meaning::Mean);
+            self.columns[at].latencies = sorted;
         }
         Ok(self.columns)
     }
-}
-
-fn positions(columns: &[Column], is_wanted: fn(Meaning) -> bool) -> Vec<usize> {
-    (0..columns.len())
-        .filter(|at| is_wanted(columns[*at].meaning))
-        .collect()
 }

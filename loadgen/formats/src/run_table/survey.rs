@@ -5,7 +5,7 @@ use std::iter::zip;
 
 use super::cells::{Cells, MAX_MIB, begins_number, is_number, is_time};
 use super::choices::Choices;
-use super::column::Column;
+use super::column::{Column, positions};
 use super::decimal::MarkEvidence;
 use super::error::Refusal;
 use super::files::{Line, Row, Skipped, Source};
@@ -56,9 +56,8 @@ impl Survey {
         choices: &Choices,
         metric: Option<SelectedMetric>,
     ) -> Result<Survey, Refusal> {
-        let latencies: Vec<usize> = (0..columns.len())
-            .filter(|at| choices.meaning(&columns[*at].name) == Some(Meaning::Latency))
-            .collect();
+        let is_latency = |column: &Column| choices.meaning(&column.name) == Some(Meaning::Latency);
+        let latencies = positions(columns, is_latency);
         let is_trial = |column: &Column| choices.meaning(&column.name) == Some(Meaning::Trial);
         let mut trial_filters = TrialFilter::all(choices, columns, is_trial);
         // A column `run` may hold names instead.

@@ -5,11 +5,11 @@ use std::fmt;
 
 use super::RunTable;
 use super::choices::option;
-use super::column::{Basis, Column, groups, groups_by};
+use super::column::{Basis, Column, groups, groups_by, having};
 use super::error::Refusal;
 use super::files::Line;
 use super::flaws::Flaw;
-use super::labels::is_restarting_trial_number;
+use super::labels::{is_monotonic, is_restarting_trial_number};
 use super::names::{Meaning, is_missing};
 
 /// The most line numbers in a message.
@@ -165,10 +165,8 @@ pub(super) fn unclear_columns(table: &RunTable) -> Option<UnclearColumns> {
 
 /// Finds the guessed labels that look like a measured count, such as the leader changes in a run.
 fn splitting_counts(columns: &[Column]) -> Option<UnclearColumns> {
-    let (mut counts, settings): (Vec<&Column>, Vec<&Column>) = columns
-        .iter()
-        .filter(|column| column.meaning.is_setting())
-        .partition(|column| may_be_count(column));
+    let (mut counts, settings): (Vec<&Column>, Vec<&Column>) =
+        having(columns, Meaning::is_setting).partition(|column| may_be_count(column));
     let configurations = groups(columns[0].texts.len(), settings);
     counts.retain(|column| {
         let tallies = tallies(column, &configurations);
@@ -253,14 +251,9 @@ fn has_rare_event(column: &Column, tallies: &[Tally<'_>]) -> bool {
 fn is_planned_sweep(column: &Column, rows: &[usize]) -> bool {
     let mut numbers = column.numbers_in(rows);
     numbers.dedup();
-    if !numbers.is_sorted() {
-        numbers.reverse();
-    }
     let has_even_steps = numbers.windows(3).all(|n| n[1] - n[0] == n[2] - n[1]);
     let has_even_ratios = numbers.windows(3).all(|n| n[1] * n[1] == n[0] * n[2]);
     let is_round = |number: &f64| number % 5.0 == 0.0 || number.log2().fract() == 0.0;
-    numbers.len() > 2
-        && numbers.is_sorted()
-        && column.spread_in(rows) >= MIN_SWEEP_SPREAD
-        && (has_even_steps || has_even_ratios || numbers.iter().all(is_round))
+    let has_chosen_steps = has_even_steps || has_even_ratios || numbers.iter().all(is_round);
+    has_chosen_steps && is_monotonic(numbers) && column.spread_in(rows) >= MIN_SWEEP_SPREAD
 }

@@ -35,13 +35,8 @@ pub(super) struct Interval<'a> {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum HlogLineError {
     /// A comment has a bad time.
-    #[error("its {name} {text:?} is not a number of seconds")]
-    Time {
-        /// `StartTime` or `BaseTime`.
-        name: &'static str,
-        /// The time.
-        text: String,
-    },
+    #[error("its {0}")]
+    Time(#[from] NoSeconds),
     /// The line is neither a comment nor a histogram.
     #[error("it is not a line of a histogram log: {0}")]
     Interval(#[from] IntervalError),
@@ -56,14 +51,9 @@ pub(super) enum IntervalError {
     /// The line has too few or too many fields.
     #[error("it has {0} fields, and 4 are needed")]
     Fields(usize),
-    /// A field is not a number of seconds.
-    #[error("{name} {text:?} is not a number of seconds")]
-    Seconds {
-        /// `timestamp` or `length`.
-        name: &'static str,
-        /// The field.
-        text: String,
-    },
+    /// The timestamp or the length is bad.
+    #[error(transparent)]
+    Seconds(#[from] NoSeconds),
     /// The interval's length is negative, or too large for a `u64` of nanoseconds.
     #[error("an interval cannot be {0} s long")]
     Length(String),
@@ -71,6 +61,11 @@ pub(super) enum IntervalError {
     #[error("maximum {0:?} is not a number")]
     Maximum(String),
 }
+
+/// The name and the text of a field that is not a number of seconds.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0} {1:?} is not a number of seconds")]
+pub(super) struct NoSeconds(&'static str, String);
 
 impl<'a> Line<'a> {
     /// Parses a line, which may still have its line break.
@@ -109,18 +104,12 @@ fn word_after<'a>(comment: &'a str, prefix: &str) -> Option<&'a str> {
 }
 
 fn parse_comment(comment: &str) -> Result<Line<'_>, HlogLineError> {
-    let parse_time = |text: &str, name: &'static str| {
-        parse_seconds(text).ok_or_else(|| {
-            let text = text.to_owned();
-            HlogLineError::Time { name, text }
-        })
-    };
     if let Some(version) = word_after(comment, "[Histogram log format version") {
         Ok(Line::Version(version))
     } else if let Some(text) = word_after(comment, "[StartTime:") {
-        parse_time(text, "StartTime").map(Line::StartTime)
+        Ok(Line::StartTime(parse_field("StartTime", text)?))
     } else if let Some(text) = word_after(comment, "[BaseTime:") {
-        parse_time(text, "BaseTime").map(Line::BaseTime)
+        Ok(Line::BaseTime(parse_field("BaseTime", text)?))
     } else {
         Ok(Line::Ignored)
     }
@@ -135,14 +124,8 @@ fn parse_interval(line: &str) -> Result<Interval<'_>, IntervalError> {
     let [timestamp, length, max, histogram] = fields[..] else {
         return Err(IntervalError::Fields(fields.len()));
     };
-    let seconds = |name: &'static str, text: &str| {
-        parse_seconds(text).ok_or_else(|| {
-            let text = text.to_owned();
-            IntervalError::Seconds { name, text }
-        })
-    };
-    let timestamp = seconds("timestamp", timestamp)?;
-    let nanos = seconds("length", length)?;
+    let timestamp = parse_field("timestamp", timestamp)?;
+    let nanos = parse_field("length", length)?;
     // The maximum is in any unit and not used: the histogram has the exact one.
     if max.parse::<f64>().is_err() {
         return Err(IntervalError::Maximum(max.to_owned()));
@@ -153,6 +136,10 @@ fn parse_interval(line: &str) -> Result<Interval<'_>, IntervalError> {
         length: u64::try_from(nanos).map_err(|_| IntervalError::Length(length.to_owned()))?,
         histogram,
     })
+}
+
+fn parse_field(name: &'static str, text: &str) -> Result<i128, NoSeconds> {
+    parse_seconds(text).ok_or_else(|| NoSeconds(name, text.to_owned()))
 }
 
 /// Parses seconds into nanoseconds.

@@ -1,7 +1,7 @@
 //! Reading histogram logs of this program and of other tools.
 
 use std::fs::File;
-use std::io::{ErrorKind, Read as _};
+use std::io::Read as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -64,15 +64,6 @@ enum SkipReason {
     TooLarge(usize),
 }
 
-impl From<SkipReason> for Reason {
-    fn from(skipped: SkipReason) -> Self {
-        match skipped {
-            SkipReason::HalfWritten => Reason::HalfWrittenLine,
-            other => other.to_string().into(),
-        }
-    }
-}
-
 impl Hlog {
     /// Reads a whole file. Bad lines and a half-written last line are left out and listed in
     /// [`problems`](Hlog::problems). A last line without a line break is kept if its histogram is
@@ -120,10 +111,7 @@ impl Hlog {
     ) -> Result<HlogRest, ResultsError> {
         let mut text = Vec::new();
         let read = File::open(path).and_then(|file| decoder(file).read_to_end(&mut text));
-        read.map_err(|error| match error.kind() {
-            ErrorKind::NotFound => ResultsError::unreadable(name, None, "there is no such file"),
-            _ => ResultsError::io("read", path)(error),
-        })?;
+        read.map_err(|error| ResultsError::reading(name, path, error))?;
         let mut times = CommentTimes::default();
         let mut problems = Vec::new();
         for (number, line) in (1..).zip(text.split_inclusive(|byte| *byte == b'\n')) {
@@ -145,21 +133,19 @@ impl Hlog {
                     ));
                 }
                 Ok(Line::Ignored | Line::Version(_)) => Ok(()),
-                Ok(Line::StartTime(at)) => times.set_start(at),
-                Ok(Line::BaseTime(at)) => times.set_base(at),
+                Ok(Line::StartTime(at)) => {
+                    set_time(&mut times.start, times.origin, at, "StartTime")
+                }
+                Ok(Line::BaseTime(at)) => set_time(&mut times.base, times.origin, at, "BaseTime"),
                 Err(error) => Err(error.into()),
             };
             if let Err(error) = outcome {
-                let error = if has_line_break {
-                    error
+                let reason = if has_line_break {
+                    Reason::Other(error.to_string())
                 } else {
-                    SkipReason::HalfWritten
+                    Reason::HalfWrittenLine
                 };
-                problems.push(Problem {
-                    file: name.to_owned(),
-                    line: Some(number),
-                    reason: error.into(),
-                });
+                problems.push(Problem::new(name, Some(number), reason));
             }
         }
         Ok(HlogRest {
@@ -197,31 +183,24 @@ struct Origin {
     start: i128,
 }
 
+/// Sets the time of the comment `name`, unless it has another value or comes too late.
+fn set_time(
+    time: &mut Option<i128>,
+    origin: Option<Origin>,
+    at: i128,
+    name: &'static str,
+) -> Result<(), SkipReason> {
+    if time.is_some_and(|known| known != at) {
+        return Err(SkipReason::ConflictingTime(name));
+    }
+    if time.is_none() && origin.is_some() {
+        return Err(SkipReason::LateTime(name));
+    }
+    *time = Some(at);
+    Ok(())
+}
+
 impl CommentTimes {
-    fn set_start(&mut self, at: i128) -> Result<(), SkipReason> {
-        Self::set(&mut self.start, self.origin, at, "StartTime")
-    }
-
-    fn set_base(&mut self, at: i128) -> Result<(), SkipReason> {
-        Self::set(&mut self.base, self.origin, at, "BaseTime")
-    }
-
-    fn set(
-        time: &mut Option<i128>,
-        origin: Option<Origin>,
-        at: i128,
-        name: &'static str,
-    ) -> Result<(), SkipReason> {
-        if time.is_some_and(|known| known != at) {
-            return Err(SkipReason::ConflictingTime(name));
-        }
-        if time.is_none() && origin.is_some() {
-            return Err(SkipReason::LateTime(name));
-        }
-        *time = Some(at);
-        Ok(())
-    }
-
     /// Decodes a line's histogram and computes when its interval started.
     fn interval(&mut self, line: &Interval<'_>) -> Result<HlogInterval, SkipReason> {
         // A line with a bad histogram sets the origin too: the other intervals must not move.

@@ -1,14 +1,15 @@
 //! The measured columns of `runs.csv` that [`RunRow`](super::RunRow) has no fields for.
 //!
-//! A new column needs a definition here, an entry in `column.rs`, the code that derives it, and a
+//! A new column needs a variant here, an entry in `column.rs`, the code that derives it, and a
 //! line in `docs/files.md`.
 
 use std::collections::BTreeMap;
 
-use strum::VariantArray;
+use strum::{IntoStaticStr, VariantArray};
 
-/// A measured column. A new one goes to the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
+/// A measured column. A new one goes to the end. ⚠ The name of a variant is that of its column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr, VariantArray)]
+#[strum(serialize_all = "snake_case")]
 pub enum Measurement {
     /// The peak number of busy connections in an open loop.
     ConnectionsUsed,
@@ -76,50 +77,23 @@ pub enum Measurement {
     FlushBeforeUs,
 }
 
-/// Combines the values of two generators that shared a load.
-type Combine = fn(f64, f64) -> f64;
-const SUM: Combine = |one, other| one + other;
-const HIGHEST: Combine = f64::max;
-
 impl Measurement {
-    /// The table of measured columns: the name of each, and how shards combine it.
-    fn definition(self) -> (&'static str, Combine) {
+    /// Combines the values of two generators that shared a load. What each counts for itself adds
+    /// up. Of any other value, the higher one holds.
+    fn combine(self, one: f64, other: f64) -> f64 {
         match self {
-            Measurement::ConnectionsUsed => ("connections_used", SUM),
-            Measurement::ConnectionsLacking => ("connections_lacking", SUM),
-            Measurement::MachineOthers => ("machine_others", HIGHEST),
-            Measurement::PausedMs => ("paused_ms", HIGHEST),
-            Measurement::ListenOverflows => ("listen_overflows", HIGHEST),
-            Measurement::ConnectionsAllowed => ("connections_allowed", SUM),
-            Measurement::Overloaded => ("overloaded", HIGHEST),
-            Measurement::CpusExceeded => ("cpus_exceeded", HIGHEST),
-            Measurement::Leader => ("leader", HIGHEST),
-            Measurement::PreheatS => ("preheat_s", HIGHEST),
-            Measurement::ClusterTurn => ("cluster_turn", HIGHEST),
-            Measurement::StatusUs => ("status_us", HIGHEST),
-            Measurement::DelayedAck => ("delayed_ack", HIGHEST),
-            Measurement::FlushesPerOp => ("flushes_per_op", HIGHEST),
-            Measurement::GapBeforeFaultMs => ("gap_before_fault_ms", HIGHEST),
-            Measurement::NewLeaderMs => ("new_leader_ms", HIGHEST),
-            Measurement::TraceUsers => ("trace_users", HIGHEST),
-            Measurement::TraceRooms => ("trace_rooms", HIGHEST),
-            Measurement::AcknowledgedBytes => ("acknowledged_bytes", SUM),
-            Measurement::Steadiness => ("steadiness", HIGHEST),
-            Measurement::LowFileLimit => ("low_file_limit", HIGHEST),
-            Measurement::AcknowledgedMessages => ("acknowledged_messages", SUM),
-            Measurement::DroppedMessages => ("dropped_messages", SUM),
-            Measurement::ProgramHash => ("program_hash", HIGHEST),
-            Measurement::DiskWrittenBytes => ("disk_written_bytes", HIGHEST),
-            Measurement::DiskOthersBytes => ("disk_others_bytes", HIGHEST),
-            Measurement::DiskFlushes => ("disk_flushes", HIGHEST),
-            Measurement::FlushUs => ("flush_us", HIGHEST),
-            Measurement::FlushBeforeUs => ("flush_before_us", HIGHEST),
+            Measurement::ConnectionsUsed
+            | Measurement::ConnectionsLacking
+            | Measurement::ConnectionsAllowed
+            | Measurement::AcknowledgedBytes
+            | Measurement::AcknowledgedMessages
+            | Measurement::DroppedMessages => one + other,
+            _ => one.max(other),
         }
     }
 
     pub(super) fn column(self) -> &'static str {
-        let (name, _) = self.definition();
-        name
+        self.into()
     }
 }
 
@@ -143,9 +117,8 @@ impl Measures {
     /// Adds the values of another generator of the same load.
     pub fn add_shard(&mut self, other: &Measures) {
         for (&measurement, &value) in &other.0 {
-            let (_, combine) = measurement.definition();
             let combined = match self.value(measurement) {
-                Some(existing) => combine(existing, value),
+                Some(existing) => measurement.combine(existing, value),
                 None => value,
             };
             self.0.insert(measurement, combined);

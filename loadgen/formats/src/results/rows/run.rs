@@ -209,9 +209,7 @@ impl RunRow {
             && self.workload == RunRow::STRESS
             && self.consistency == ReadConsistency::Mixed
     }
-}
 
-impl RunRow {
     /// Returns the number of operations completed in the measured time, rounded to remove
     /// floating-point error.
     pub fn completed(&self) -> f64 {

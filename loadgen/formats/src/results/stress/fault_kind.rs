@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use strum::{Display, EnumString, IntoStaticStr, VariantNames};
+use strum::{Display, EnumString, IntoStaticStr, VariantArray, VariantNames};
 
 use crate::results::EventKind;
 use crate::workload::UnknownName;
@@ -23,6 +23,7 @@ use crate::workload::UnknownName;
     Display,
     EnumString,
     IntoStaticStr,
+    VariantArray,
     VariantNames,
 )]
 #[serde(rename_all = "kebab-case")]
@@ -58,19 +59,9 @@ pub enum FaultKind {
 
 impl FaultKind {
     /// All kinds, in the order in which they are listed for the user.
-    pub const ALL: [FaultKind; 11] = [
-        FaultKind::Kill,
-        FaultKind::Pause,
-        FaultKind::Restart,
-        FaultKind::Partition,
-        FaultKind::Delay,
-        FaultKind::Throttle,
-        FaultKind::Loss,
-        FaultKind::Duplicate,
-        FaultKind::Reorder,
-        FaultKind::DiskFull,
-        FaultKind::Members,
-    ];
+    pub const ALL: [FaultKind; 11] = *<Self as VariantArray>::VARIANTS
+        .as_array()
+        .expect("the length is the number of kinds");
 
     /// Returns the name that `--faults` takes.
     pub fn name(self) -> &'static str {

@@ -3,12 +3,12 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::columns::{COLUMNS, UnknownOperation};
+use super::columns::{OPERATIONS, suggest_operation};
 use super::layout::LayoutError;
 use super::other_format::OtherFormat;
 use super::time::TimeError;
 use super::{MAX_LINES, MAX_NAME_BYTES, MAX_NAMES};
-use crate::csv_reader::{Cause, Failure, in_column};
+use crate::csv_reader::{Cause, Failure};
 use crate::workload::printable;
 
 /// An error in reading a recording.
@@ -23,16 +23,13 @@ pub enum TraceError {
         source: io::Error,
     },
     /// A line is wrong.
-    #[error("{}:{line}: {}{reason}", path.display(), in_column(*column))]
+    #[error("{}:{line}: {reason}", path.display())]
     Line {
         /// The file.
         path: PathBuf,
         /// The number of the line at which the record starts, from 1.
         line: u64,
-        /// The column, if it is one that Telegraft itself writes. For any other column, `reason`
-        /// has the name.
-        column: Option<&'static str>,
-        /// What is wrong, and what is allowed.
+        /// What is wrong, in which column, and what is allowed.
         reason: String,
     },
 }
@@ -49,7 +46,7 @@ impl From<Failure> for ParseError {
     fn from(failure: Failure) -> Self {
         match failure {
             Failure::Io(error) => ParseError::Io(error),
-            Failure::Line(line, error) => ParseError::Line(line, error.cause.into()),
+            Failure::Line(line, cause) => ParseError::Line(line, cause.into()),
         }
     }
 }
@@ -57,22 +54,12 @@ impl From<Failure> for ParseError {
 impl ParseError {
     pub(super) fn in_file(self, path: &Path) -> TraceError {
         let path = path.to_owned();
-        let (line, error) = match self {
-            ParseError::Io(source) => return TraceError::Io { path, source },
-            ParseError::Line(line, error) => (line, error),
-        };
-        let (column, reason) = match &error {
-            LineError::Field(name, cause) if COLUMNS.contains(&name.as_str()) => (
-                COLUMNS.into_iter().find(|column| column == name),
-                cause.to_string(),
-            ),
-            _ => (None, error.to_string()),
-        };
-        TraceError::Line {
-            path,
-            line,
-            column,
-            reason,
+        match self {
+            ParseError::Io(source) => TraceError::Io { path, source },
+            ParseError::Line(line, error) => {
+                let reason = error.to_string();
+                TraceError::Line { path, line, reason }
+            }
         }
     }
 }
@@ -104,8 +91,8 @@ pub(super) enum FieldError {
     Number(#[from] Cause),
     #[error(transparent)]
     Time(#[from] TimeError),
-    #[error(transparent)]
-    Operation(#[from] UnknownOperation),
+    #[error("{0:?} is not an operation{hint}: there are {all}", hint = suggest_operation(.0), all = OPERATIONS.join(", "))]
+    UnknownOperation(String),
     #[error("it is empty: sends, reads and joins need a room")]
     NoRoom,
     #[error("it has {0} bytes, and a name has at most {MAX_NAME_BYTES} (is a quote left open?)")]

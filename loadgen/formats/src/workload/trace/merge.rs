@@ -145,11 +145,10 @@ impl Merger {
         for (part, spool) in spools.iter_mut().enumerate() {
             for first in (0..spool.len()).step_by(run_steps) {
                 let unread = first..spool.len().min(first + run_steps as u64);
-                let mut steps = read(spool, &unread, run_steps)?;
+                let mut steps = spool.read(&unread, run_steps)?;
                 if !steps.is_sorted_by_key(|step| step.due_ns) {
                     steps.sort_by_key(|step| step.due_ns);
-                    let written = spool.overwrite(first, &steps);
-                    written.map_err(RecordError::io("write", spool.path()))?;
+                    spool.overwrite(first, &steps)?;
                 }
                 let steps = Vec::new().into_iter();
                 runs.push(SortedRun {
@@ -175,7 +174,7 @@ impl Merger {
     fn queue_next_of(&mut self, index: usize) -> Result<(), RecordError> {
         let run = &mut self.runs[index];
         if run.steps.as_slice().is_empty() && !run.unread.is_empty() {
-            let steps = read(&self.spools[run.part], &run.unread, self.read_steps)?;
+            let steps = self.spools[run.part].read(&run.unread, self.read_steps)?;
             run.unread.start += steps.len() as u64;
             run.steps = steps.into_iter();
         }
@@ -196,13 +195,6 @@ impl Merger {
         self.queue_next_of(head.run_index)?;
         Ok(step)
     }
-}
-
-/// Reads the first `max` steps of `range`, or all if there are fewer.
-fn read(spool: &Spool, range: &Range<u64>, max: usize) -> Result<Vec<Step>, RecordError> {
-    let count = usize::try_from(range.end - range.start).map_or(max, |count| count.min(max));
-    let steps = spool.read(range.start, count);
-    steps.map_err(RecordError::io("read", spool.path()))
 }
 
 #[cfg(test)]

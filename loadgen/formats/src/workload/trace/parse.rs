@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 use std::io::Read;
 
-use super::columns::NamedOperation;
 use super::date_order::OrderSearch;
 use super::error::{FieldError, LineError, ParseError};
 use super::hashing::HashingReader;
@@ -59,7 +58,7 @@ pub(super) fn parse(
         steps: Vec::new(),
     };
     while let Some((line, row)) = reader.next().map_err(ParseError::Io)? {
-        let row = row.map_err(|error| error.cause.into());
+        let row = row.map_err(LineError::from);
         row.and_then(|row| rows.add(&row, line, max_lines))
             .map_err(|error| ParseError::Line(line, error))?;
     }
@@ -73,8 +72,8 @@ struct ParsedRows {
     /// The kind of time in the first row (offset, UTC or local). All other rows must have the same
     /// kind.
     clock: Option<Clock>,
-    /// The first time that may be in .NET ticks.
-    ticks: Option<PossibleTicks>,
+    /// The line and the error of the first time that may be .NET ticks or Unix nanoseconds.
+    ticks: Option<(u64, TimeError)>,
     /// Whether some row's time can only be Unix nanoseconds. If so, no other row's time is read as
     /// .NET ticks.
     has_nanoseconds: bool,
@@ -83,12 +82,6 @@ struct ParsedRows {
     rooms: NameNumbers,
     /// The operations, with the times and sizes that the file has.
     steps: Vec<Step>,
-}
-
-/// A time that may be .NET ticks or Unix nanoseconds.
-struct PossibleTicks {
-    line: u64,
-    text: String,
 }
 
 impl ParsedRows {
@@ -114,10 +107,8 @@ impl ParsedRows {
         let due_ns = values.time_ns(&mut self.clock, &mut self.dates, self.steps.len(), line)?;
         match values.nanoseconds_or_ticks() {
             Some((number, text)) if TICKS.contains(&number) => {
-                self.ticks.get_or_insert_with(|| PossibleTicks {
-                    line,
-                    text: truncated(&text),
-                });
+                self.ticks
+                    .get_or_insert_with(|| (line, TimeError::Ticks(truncated(&text))));
             }
             Some(_) => self.has_nanoseconds = true,
             None => {}
@@ -126,7 +117,7 @@ impl ParsedRows {
             .users
             .number(user)
             .map_err(layout.error_in(Meaning::User))?;
-        let NamedOperation { kind, latest, .. } = values.operation()?;
+        let (kind, latest) = values.operation()?;
         let room = match (kind, values.name(Meaning::Room)) {
             (Kind::Inbox | Kind::CreateRoom, _) => Ok(NO_ROOM),
             (_, Some(room)) => self.rooms.number(room),
@@ -168,9 +159,9 @@ impl ParsedRows {
             ParseError::Line(line, layout.error_in(meaning)(error.into()))
         };
         if !self.has_nanoseconds
-            && let Some(PossibleTicks { line, text }) = self.ticks
+            && let Some(ticks) = self.ticks
         {
-            return Err(ambiguous((line, TimeError::Ticks(text))));
+            return Err(ambiguous(ticks));
         }
         interpretation.dates = self
             .dates

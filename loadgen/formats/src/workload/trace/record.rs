@@ -157,9 +157,7 @@ impl Recording {
             .expect("the writer thread does not panic")?;
         let unsent = std::mem::take(&mut *lock(&self.unsent));
         for Buffer { part, steps } in unsent.buffers {
-            let spool = &mut spools[part];
-            let appended = spool.append(&steps);
-            appended.map_err(RecordError::io("write", spool.path()))?;
+            spools[part].append(&steps)?;
         }
         let steps: u64 = spools.iter().map(Spool::len).sum();
         let path = self.path;
@@ -201,9 +199,7 @@ fn write_parts(
             let path = path.to_owned();
             return Err(RecordError::TooMany { path });
         }
-        let spool = &mut spools[part];
-        let appended = spool.append(&steps);
-        appended.map_err(RecordError::io("write", spool.path()))?;
+        spools[part].append(&steps)?;
     }
     Ok(spools)
 }

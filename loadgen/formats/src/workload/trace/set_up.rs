@@ -49,45 +49,33 @@ pub struct SetUpRoom {
 }
 
 fn read_users<'de, D: Deserializer<'de>>(list: D) -> Result<Vec<String>, D::Error> {
-    list.deserialize_seq(BoundedList::of("users"))
+    list.deserialize_seq(BoundedList("users", PhantomData))
 }
 
 fn read_rooms<'de, D: Deserializer<'de>>(list: D) -> Result<Vec<SetUpRoom>, D::Error> {
-    list.deserialize_seq(BoundedList::of("rooms"))
+    list.deserialize_seq(BoundedList("rooms", PhantomData))
 }
 
 fn read_members<'de, D: Deserializer<'de>>(list: D) -> Result<Vec<u32>, D::Error> {
-    list.deserialize_seq(BoundedList::of("members in a room"))
+    list.deserialize_seq(BoundedList("members in a room", PhantomData))
 }
 
 /// Reads a list of at most [`MAX_NAMES`] items. It stops at the next one, because short items take
-/// many times more memory than their text.
-struct BoundedList<T> {
-    what: &'static str,
-    item: PhantomData<T>,
-}
-
-impl<T> BoundedList<T> {
-    fn of(what: &'static str) -> Self {
-        BoundedList {
-            what,
-            item: PhantomData,
-        }
-    }
-}
+/// many times more memory than their text. The first field names the items in messages.
+struct BoundedList<T>(&'static str, PhantomData<T>);
 
 impl<'de, T: Deserialize<'de>> Visitor<'de> for BoundedList<T> {
     type Value = Vec<T>;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "a list of {}", self.what)
+        write!(formatter, "a list of {}", self.0)
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Vec<T>, A::Error> {
         let mut items = Vec::new();
         while let Some(item) = list.next_element()? {
             if items.len() == MAX_NAMES {
-                return Err(de::Error::custom(Damage::TooMany(self.what)));
+                return Err(de::Error::custom(Damage::TooMany(self.0)));
             }
             items.push(item);
         }

@@ -2,9 +2,11 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Write as _};
+use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
+use super::RecordError;
 use crate::workload::{Kind, Step};
 
 /// The size of a step: scheduled time, user, room, size, kind and `latest`.
@@ -43,37 +45,36 @@ impl Spool {
         })
     }
 
-    /// Returns the path at which the file was created.
-    pub(super) fn path(&self) -> &Path {
-        &self.path
-    }
-
     /// Returns the number of steps in it.
     pub(super) fn len(&self) -> u64 {
         self.steps
     }
 
     /// Appends steps.
-    pub(super) fn append(&mut self, steps: &[Step]) -> io::Result<()> {
+    pub(super) fn append(&mut self, steps: &[Step]) -> Result<(), RecordError> {
         encode(steps, &mut self.bytes);
-        self.file.write_all(&self.bytes)?;
+        let written = self.file.write_all(&self.bytes);
+        written.map_err(RecordError::io("write", &self.path))?;
         self.steps += steps.len() as u64;
         Ok(())
     }
 
-    /// Reads `count` steps, starting at the index `first`.
-    pub(super) fn read(&self, first: u64, count: usize) -> io::Result<Vec<Step>> {
+    /// Reads the first `max` steps of `range`, or all if there are fewer.
+    pub(super) fn read(&self, range: &Range<u64>, max: usize) -> Result<Vec<Step>, RecordError> {
+        let count = usize::try_from(range.end - range.start).map_or(max, |count| count.min(max));
         let mut bytes = vec![0; count * RECORD_BYTES];
         self.file
-            .read_exact_at(&mut bytes, first * RECORD_BYTES as u64)?;
+            .read_exact_at(&mut bytes, range.start * RECORD_BYTES as u64)
+            .map_err(RecordError::io("read", &self.path))?;
         Ok(bytes.chunks_exact(RECORD_BYTES).map(decode).collect())
     }
 
     /// Overwrites the steps that start at the index `first`.
-    pub(super) fn overwrite(&mut self, first: u64, steps: &[Step]) -> io::Result<()> {
+    pub(super) fn overwrite(&mut self, first: u64, steps: &[Step]) -> Result<(), RecordError> {
         encode(steps, &mut self.bytes);
         self.file
             .write_all_at(&self.bytes, first * RECORD_BYTES as u64)
+            .map_err(RecordError::io("write", &self.path))
     }
 }
 
