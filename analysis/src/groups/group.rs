@@ -18,7 +18,7 @@ use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{MinorFlaw, Run, ascending, missed, recorded_percentile, sum};
 use crate::input::system::{delay_label, is_null_system, system_and_replicas_label};
-use crate::lists::{distinct, grouped_by, text_if};
+use crate::lists::{distinct, grouped_by};
 use crate::number::spread;
 use crate::stats::{self, Estimate, Responses};
 
@@ -62,7 +62,7 @@ type CachedLatencies = Option<Arc<PooledLatencies>>;
 struct Cache {
     /// Pooled latencies by operation and suffix.
     pooled: Mutex<HashMap<(Op, String), CachedLatencies>>,
-    pooled_values: Mutex<HashMap<(Op, Metric), Arc<PooledValue>>>,
+    pooled_values: Mutex<HashMap<(Op, Metric), PooledValue>>,
 }
 
 /// A report has one group for each configuration, so a group equals only itself.
@@ -245,11 +245,11 @@ impl<'a> Group<'a> {
     }
 
     /// Returns a metric over all trials.
-    pub(crate) fn pooled(&self, op: &Op, metric: Metric) -> Arc<PooledValue> {
+    pub(crate) fn pooled(&self, op: &Op, metric: Metric) -> PooledValue {
         let mut cache = self.cache.pooled_values.lock().expect(NO_PANIC);
-        let pooled = cache.entry((op.clone(), metric)).or_insert_with(|| {
+        *cache.entry((op.clone(), metric)).or_insert_with(|| {
             if !cpu::is_resolved(&self.included_runs, |run| metric.cpu_time(run)) {
-                return Arc::new(PooledValue::Missing);
+                return PooledValue::Missing;
             }
             let trials = self.per_trial(|run| metric.trial_value(run, op));
             let mut pooled = metric.pool(&trials.iter().collect::<Vec<_>>());
@@ -267,9 +267,8 @@ impl<'a> Group<'a> {
                     interval.high = interval.high.max(us as f64);
                 }
             }
-            Arc::new(pooled)
-        });
-        Arc::clone(pooled)
+            pooled
+        })
     }
 
     /// Returns the pooled latencies of the trials. A mean of the trials' percentiles would be
@@ -386,71 +385,51 @@ pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
     label_groups(&mut groups, data);
     label_derived_settings(&mut groups);
     distortion::decide(&mut groups, data);
-    let mut workloads: HashMap<&str, usize> = HashMap::new();
-    for group in &groups {
-        let position = workloads.len();
-        workloads
-            .entry(&group.config().workload)
-            .or_insert(position);
+    let mut workloads = grouped_by(groups, |group| &group.config().workload);
+    for same_workload in &mut workloads {
+        same_workload.sort_by_key(|group| {
+            let row = group.config();
+            (group.is_null_system(), &row.system, row.replicas)
+        });
     }
-    groups.sort_by_key(|group| {
-        let row = group.config();
-        let workload = workloads.get(row.workload.as_str());
-        (workload, group.is_null_system(), &row.system, row.replicas)
-    });
-    groups
+    workloads.into_iter().flatten().collect()
 }
 
 /// Sets the labels of groups with the same workload, system and replicas. A label has the settings
 /// that differ from the first group, which is the suite's own configuration. It also has the rate
 /// and each added setting if any of their values differ, and the directory if their pools differ.
 fn label_groups(groups: &mut [Group<'_>], data: &Data) {
-    let similar_sets = grouped_by(0..groups.len(), |at| {
-        let row = groups[*at].config();
+    let similar_sets = grouped_by(groups, |group| {
+        let row = group.config();
         (&row.workload, &row.system, row.replicas)
     });
     for similar in similar_sets.into_iter().filter(|similar| similar.len() > 1) {
-        let all_settings: Vec<Settings> = similar
-            .iter()
-            .map(|at| groups[*at].settings.clone())
-            .collect();
-        let pool = |at: usize| groups[at].runs[0].pool();
-        let pools_differ = similar.iter().any(|at| pool(*at) != pool(similar[0]));
-        let varies: Vec<bool> = (0..all_settings[0].len())
-            .map(|column| {
-                let first = &all_settings[0][column];
-                all_settings.iter().any(|other| other[column] != *first)
-            })
-            .collect();
-        for (nth, at) in similar.iter().enumerate() {
-            let mut label = String::new();
-            for (column, (aspect, value)) in all_settings[nth].iter().enumerate() {
-                let (_, first_value) = &all_settings[0][column];
-                let is_named =
-                    if aspect.is(|setting| setting == Setting::Rate || setting.is_added()) {
-                        varies[column]
-                    } else {
-                        value != first_value && !aspect.is_implied(groups[*at].config())
-                    };
+        let rows: Vec<&RunLine> = similar.iter().map(|group| group.config()).collect();
+        let all_settings: Vec<Settings> = rows.iter().copied().map(settings).collect();
+        let pools = distinct(similar.iter().map(|group| group.runs[0].pool()));
+        for (nth, group) in similar.into_iter().enumerate() {
+            let row = group.config();
+            for (column, (aspect, value)) in group.settings.iter().enumerate() {
+                let differs = |other: &Settings| other[column].1 != *value;
+                let is_named = if aspect.is(|one| one == Setting::Rate || one.is_added()) {
+                    all_settings.iter().any(differs)
+                } else {
+                    differs(&all_settings[0]) && !aspect.is_implied(row)
+                };
                 if is_named && !aspect.is(Setting::is_derived) {
-                    label += &format!(", {}", aspect.label(groups[*at].config()));
-                    groups[*at].labelled.push(*aspect);
+                    group.label += &format!(", {}", aspect.label(row));
+                    group.labelled.push(*aspect);
                 }
             }
-            let mut suffix = String::new();
-            let rows = similar.iter().map(|other| groups[*other].config());
-            if let Some(delay) = delay_label(groups[*at].config(), rows) {
-                suffix += &format!(", {delay}");
+            if let Some(delay) = delay_label(row, rows.iter().copied()) {
+                group.label += &format!(", {delay}");
             }
-            if pools_differ {
-                suffix += &format!(", in {}", data.sources[groups[*at].runs[0].pool()].name);
+            if pools.len() > 1 {
+                group.label += &format!(", in {}", data.sources[group.runs[0].pool()].name);
             }
-            label += &suffix;
-            let group = &mut groups[*at];
-            let hash = format!(", configuration {}", group.config().config_hash);
-            let hash = text_if(label.is_empty() && nth > 0, hash);
-            let has_twin = all_settings[..nth].contains(&group.settings);
-            group.label = label + &text_if(has_twin, hash);
+            if group.label.is_empty() && all_settings[..nth].contains(&group.settings) {
+                group.label = format!(", configuration {}", row.config_hash);
+            }
         }
     }
 }
@@ -471,12 +450,10 @@ fn label_derived_settings(groups: &mut [Group<'_>]) {
     }
 }
 
-/// Returns the group of `null` under the same load.
-pub(crate) fn null_group_for<'g, 'a>(
-    group: &Group<'_>,
-    groups: &'g [Group<'a>],
-) -> Option<&'g Group<'a>> {
-    if group.is_null_system() {
+/// Returns the group of `null` under the same load, whose throughput is the upper bound for a group.
+/// Only closed loops have one.
+pub(crate) fn ceiling<'g, 'a>(group: &Group<'_>, groups: &'g [Group<'a>]) -> Option<&'g Group<'a>> {
+    if group.is_open() || group.is_null_system() {
         return None;
     }
     // The ceiling of an earlier day's clusters holds for a later size too.
@@ -514,13 +491,4 @@ fn load_settings(row: &RunLine) -> Vec<Setting> {
         .into_iter()
         .filter(|setting| setting.differs_from_default(row));
     load.chain(request_path).collect()
-}
-
-/// Returns the group of `null` whose throughput is the upper bound for a group. Only closed loops
-/// have one.
-pub(crate) fn ceiling<'g, 'a>(group: &Group<'_>, groups: &'g [Group<'a>]) -> Option<&'g Group<'a>> {
-    if group.is_open() {
-        return None;
-    }
-    null_group_for(group, groups)
 }

@@ -47,7 +47,7 @@ impl<'a> Group<'a> {
             Metric::JoinTime => run.join_time().is_some_and(|took| took.is_unended),
             _ => false,
         });
-        let pooled = match PooledValue::clone(&self.pooled(op, metric)) {
+        let pooled = match self.pooled(op, metric) {
             PooledValue::Known(mut estimate) => {
                 if is_lower_bound {
                     estimate.interval = None;

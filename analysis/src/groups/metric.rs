@@ -104,7 +104,7 @@ impl TrialValue {
 }
 
 /// A metric over all trials.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum PooledValue {
     Known(Estimate),
     /// Too many operations got no response.

@@ -356,7 +356,7 @@ pub(crate) fn throughput(group: &Group<'_>) -> Point {
 }
 
 pub(super) fn percentile(group: &Group<'_>, metric: Metric) -> Point {
-    let value = match &*group.pooled(main_op(group), metric) {
+    let value = match &group.pooled(main_op(group), metric) {
         metric::PooledValue::BeyondTimeout => sweep::PointValue::BeyondTimeout,
         pooled => estimate_in_plot(latency::in_ms(pooled)),
     };
