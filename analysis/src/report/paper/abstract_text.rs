@@ -3,7 +3,7 @@
 use super::conclusions::{
     self, Conclusion, actor_design_conclusion, consensus_conclusion, replicas_conclusion,
 };
-use super::experiments::description::Design;
+use super::experiments::description;
 use super::experiments::subsection::Experiment;
 use super::method::directories_sentence;
 use super::statements::{self, Statement};
@@ -172,7 +172,7 @@ fn design(context: &Context<'_>) -> Vec<String> {
     if answers_title(context) || context.varied.is_empty() {
         return Vec::new();
     }
-    Design::new(context).sentences()
+    description::design(context)
 }
 
 /// Gives the main answers on throughput and latency.

@@ -288,13 +288,8 @@ fn consistency_conclusion(
     Conclusion::new(context, &[], lesson.to_owned(), reasons)
 }
 
-/// Says where, under which load and by how much a change moves the throughput of `group`.
-fn effect(
-    context: &Context<'_>,
-    group: &Group<'_>,
-    change: &str,
-    comparison: Difference,
-) -> String {
+/// Says where, under which load and by how much consensus moves the throughput of `group`.
+fn effect(context: &Context<'_>, group: &Group<'_>, comparison: Difference) -> String {
     let effect = MetricChange::from(comparison).predicate();
     let set_up = match group.config() {
         row if row.cpus().is_some() => {
@@ -315,7 +310,7 @@ fn effect(
     load.retain(|setting| *setting != clients(group));
     load.insert(0, phrases::mix(context, group));
     format!(
-        "{set_up} {} {} ({}), {change} {effect}{}{}.",
+        "{set_up} {} {} ({}), {CONSENSUS} {effect}{}{}.",
         clients(group),
         phrases::over_transport(group),
         load.join(", "),
@@ -334,7 +329,7 @@ fn main_share_of_ceiling<'c, 'a>(context: &'c Context<'a>) -> Option<(&'c Group<
 /// Gives the loss against the ceiling, for the abstract.
 pub(super) fn below_ceiling(context: &Context<'_>) -> Option<String> {
     let (group, comparison) = main_share_of_ceiling(context)?;
-    let loss = effect_for_abstract(context, group, CONSENSUS, comparison);
+    let loss = effect_for_abstract(context, group, comparison);
     Some(present([Some(loss), other_causes(context, group, comparison)]).join(" "))
 }
 
@@ -356,12 +351,7 @@ fn other_causes(context: &Context<'_>, group: &Group<'_>, loss: Difference) -> O
 }
 
 /// Like [`effect`], with fewer numbers.
-fn effect_for_abstract(
-    context: &Context<'_>,
-    group: &Group<'_>,
-    change: &str,
-    comparison: Difference,
-) -> String {
+fn effect_for_abstract(context: &Context<'_>, group: &Group<'_>, comparison: Difference) -> String {
     let load = [
         vec![mostly(context, group)],
         phrases::settings(context, group, comparison.unshared_setting().as_slice()),
@@ -370,7 +360,7 @@ fn effect_for_abstract(
     let load = listed(&load, "and");
     let untested = phrases::caveat_clause(&[comparison]);
     format!(
-        "With {load}, {change} {}{untested}.",
+        "With {load}, {CONSENSUS} {}{untested}.",
         MetricChange::from(comparison).predicate()
     )
 }
@@ -386,7 +376,7 @@ pub(super) fn consensus_conclusion(context: &Context<'_>) -> Option<Conclusion> 
     );
     let single = single_replica_loss(context, group, comparison);
     let (mut others, losses) = other_losses(context, group);
-    let lesson = effect(context, group, CONSENSUS, comparison) + &losses;
+    let lesson = effect(context, group, comparison) + &losses;
     others.push(group);
     let ceilings = others
         .iter()

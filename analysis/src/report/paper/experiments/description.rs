@@ -29,6 +29,7 @@ pub(super) fn heading(context: &Context<'_>) -> String {
     }
     // The subject names the faults.
     keys.retain(|key| *key != Key::Of(Setting::Fault));
+    let key_title = |key: Key| key.setting().map_or("workload", title);
     let settings = listed(keys.into_iter().map(key_title), "and");
     subject(context) + &text_if(!settings.is_empty(), format!(" by {settings}"))
 }
@@ -63,35 +64,15 @@ fn faults(groups: &[&Group<'_>]) -> String {
     }
 }
 
-/// What an experiment varied, and what its configurations have in common.
-pub(in crate::report::paper) struct Design {
-    /// For example `The experiment varies the number of replicas (1, 3 and 5).`
-    varied: Option<String>,
-    set_up: Option<String>,
-}
-
-impl Design {
-    pub(in crate::report::paper) fn new(context: &Context<'_>) -> Design {
-        let mut scope = Scope::default();
-        if context.data.has_search() {
-            scope.shown.push(Key::Of(Setting::Rate));
-        }
-        let mut description = Description::new(context, &sweep::groups(context), &scope);
-        let varied = description.take_varied();
-        Design {
-            varied: (!varied.is_empty()).then(|| format!("The experiment varies {varied}.")),
-            set_up: set_up_sentence(&description.short()),
-        }
+/// Says what an experiment varied, and what its configurations have in common:
+/// `The experiment varies the number of replicas (1, 3 and 5).`, and then the set-up.
+pub(in crate::report::paper) fn design(context: &Context<'_>) -> Vec<String> {
+    let mut scope = Scope::default();
+    if context.data.has_search() {
+        scope.shown.push(Key::Of(Setting::Rate));
     }
-
-    pub(in crate::report::paper) fn sentences(self) -> Vec<String> {
-        present([self.varied, self.set_up])
-    }
-}
-
-fn key_title(key: Key) -> &'static str {
-    match key {
-        Key::Workload => "workload",
-        Key::Of(setting) => title(setting),
-    }
+    let mut description = Description::new(context, &sweep::groups(context), &scope);
+    let varied = description.take_varied();
+    let varied = (!varied.is_empty()).then(|| format!("The experiment varies {varied}."));
+    present([varied, set_up_sentence(&description.short())])
 }

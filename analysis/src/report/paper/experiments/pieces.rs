@@ -7,7 +7,7 @@ use crate::lists::present;
 use crate::report::document::{Block, Figure, Table, TableId};
 use crate::report::outline::names::slug;
 pub(super) use crate::report::paper::floats::is_timeline;
-use crate::report::paper::floats::{Floats, Kind, NamedFigure, numbered_figures};
+use crate::report::paper::floats::{Floats, NamedFigure, numbered_figures};
 use crate::report::paper::questions;
 use crate::report::sections::results::{faults, sweep};
 use crate::report::sections::{over_time, sweep_figures};
@@ -25,53 +25,20 @@ const REPLACED_TABLES: [TableId; 4] = [
 /// The table of results also has these columns of the table of replicas.
 const REPLACED_COLUMNS: [&str; 3] = ["ops_per_s", "p50_ms", "p99_ms"];
 
-pub(super) enum Float {
-    Figure(Box<Figure>),
-    Table(Box<Table>),
-}
-
 /// A figure or a table of an experiment.
-pub(super) struct Piece {
+pub(super) struct Piece<T> {
     /// Names its file, and begins its label. No other float of its kind in the experiment has it.
     pub(super) stem: String,
-    pub(super) float: Float,
+    pub(super) float: T,
     /// Whether its line in the subsection is a comment.
     pub(super) is_optional: bool,
 }
 
-impl Piece {
-    pub(super) fn kind(&self) -> Kind {
-        match self.float {
-            Float::Figure(_) => Kind::Figure,
-            Float::Table(_) => Kind::Table,
-        }
-    }
-
-    /// For example `table-results`.
-    pub(super) fn file(&self) -> String {
-        format!("{}-{}", self.kind().counter(), self.stem)
-    }
-
-    pub(super) fn figure(&self) -> Option<&Figure> {
-        match &self.float {
-            Float::Figure(figure) => Some(figure),
-            Float::Table(_) => None,
-        }
-    }
-
-    pub(super) fn table(&self) -> Option<&Table> {
-        match &self.float {
-            Float::Figure(_) => None,
-            Float::Table(table) => Some(table),
-        }
-    }
-}
-
-/// The floats of an experiment.
+/// The floats of an experiment, in the order of the subsection's lines.
 #[derive(Default)]
 pub(super) struct Pieces {
-    /// In the order of the subsection's lines.
-    pub(super) all: Vec<Piece>,
+    pub(super) figures: Vec<Piece<Figure>>,
+    pub(super) tables: Vec<Piece<Table>>,
 }
 
 impl Pieces {
@@ -108,11 +75,10 @@ impl Pieces {
 
     /// Adds a table, unless a piece has one of its name.
     fn add_table(&mut self, table: Table, is_optional: bool) {
-        let mut tables = self.all.iter().filter_map(Piece::table);
-        if tables.all(|other| other.name != table.name) {
-            self.all.push(Piece {
+        if self.tables.iter().all(|other| other.stem != table.name) {
+            self.tables.push(Piece {
                 stem: table.name.clone(),
-                float: Float::Table(Box::new(table)),
+                float: table,
                 is_optional,
             });
         }
@@ -120,8 +86,8 @@ impl Pieces {
 
     /// Adds a plot, unless a piece has it.
     fn add_figure(&mut self, figure: Figure, is_optional: bool) {
-        let mut figures = self.all.iter().filter_map(Piece::figure);
-        if figures.any(|other| other.name == figure.name) {
+        let mut figures = self.figures.iter();
+        if figures.any(|other| other.float.name == figure.name) {
             return;
         }
         // The report names a timeline after its run, which changes with each measurement.
@@ -132,34 +98,34 @@ impl Pieces {
         };
         let stem = (0..)
             .map(|nth| numbered(&stem, nth))
-            .find(|stem| self.all.iter().all(|piece| piece.stem != *stem))
+            .find(|stem| self.figures.iter().all(|piece| piece.stem != *stem))
             .expect("only finitely many stems are taken");
-        self.all.push(Piece {
+        self.figures.push(Piece {
             stem,
-            float: Float::Figure(Box::new(figure)),
+            float: figure,
             is_optional,
         });
     }
+}
 
-    /// Returns the pieces that a new paper shows.
-    pub(super) fn lead(&self) -> impl Iterator<Item = &Piece> {
-        self.all.iter().filter(|piece| !piece.is_optional)
-    }
+/// Returns the floats that a new paper shows.
+pub(super) fn lead<T>(pieces: &[Piece<T>]) -> impl Iterator<Item = &T> {
+    let shown = pieces.iter().filter(|piece| !piece.is_optional);
+    shown.map(|piece| &piece.float)
 }
 
 /// Returns the timelines of the configurations with faults, and the report's other lead plots.
 fn lead_figures(report: &PartReport<'_>) -> Vec<NamedFigure> {
-    let timelines = over_time::all_fault_timelines(&report.context);
-    let is_replaced = |figure: &Figure| !timelines.is_empty() && is_timeline(figure);
-    let lead = report.document.lead.iter().filter_map(|block| match block {
-        Block::Figure(figure) if !is_replaced(figure) => Some(NamedFigure {
-            name: slug(&figure.name),
-            figure: figure.clone(),
-        }),
-        _ => None,
-    });
-    let lead: Vec<NamedFigure> = lead.collect();
-    [numbered_figures("timeline", timelines), lead].concat()
+    let mut figures = over_time::all_fault_timelines(&report.context);
+    let has_timelines = !figures.is_empty();
+    for block in &report.document.lead {
+        if let Block::Figure(figure) = block
+            && !(has_timelines && is_timeline(figure))
+        {
+            figures.push(figure.clone());
+        }
+    }
+    numbered_figures("lead", figures)
 }
 
 /// Returns the plots of each swept setting whose points the plots of the main setting lack.

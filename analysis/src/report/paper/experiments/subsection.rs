@@ -3,12 +3,11 @@
 //! ⚠ Authors copy the former, so it has no measured value. No piece refers to another, and none
 //! depends on another experiment.
 
-use super::description::{self, Design};
-use super::pieces::{Float, Piece, Pieces, is_timeline};
-use super::{Part, PartReport};
+use super::pieces::{Piece, Pieces, is_timeline, lead};
+use super::{Part, PartReport, description};
 use crate::input::system::Subject;
 use crate::lists::{capitalized, distinct, listed, text_if, uncapitalized};
-use crate::report::document::Text;
+use crate::report::document::{Table, Text};
 use crate::report::outline::names::Name;
 use crate::report::output::table::latex::escape::escape;
 use crate::report::output::values::Values;
@@ -185,12 +184,13 @@ impl<'r> Experiment<'r> {
 
     /// Returns the kind and the name of each float's label.
     pub(in crate::report::paper) fn labels(&self) -> impl Iterator<Item = (Kind, String)> {
-        let pieces = self.pieces.all.iter();
-        pieces.map(|piece| (piece.kind(), self.label(piece)))
+        let Pieces { figures, tables } = &self.pieces;
+        let figures = figures.iter().map(|one| (Kind::Figure, self.label(one)));
+        figures.chain(tables.iter().map(|one| (Kind::Table, self.label(one))))
     }
 
     /// Returns the name of a float's label: `results-link-delay` for `tab:results-link-delay`.
-    fn label(&self, piece: &Piece) -> String {
+    fn label<T>(&self, piece: &Piece<T>) -> String {
         format!("{}-{}", piece.stem, self.name.id)
     }
 
@@ -201,7 +201,7 @@ impl<'r> Experiment<'r> {
 
     pub(in crate::report::paper) fn files(&self) -> Vec<GeneratedFile> {
         let directory = &self.name.id;
-        let lead_tables = self.pieces.lead().filter_map(Piece::table);
+        let lead_tables = lead(&self.pieces.tables);
         let caveats = distinct(lead_tables.flat_map(|table| table.caveats.clone()));
         // The piece with the caveats exists even without any, so that a copy gets those of a later
         // measurement.
@@ -221,21 +221,15 @@ impl<'r> Experiment<'r> {
             .map(|(file, _)| self.line(file) + "\n")
             .collect();
         let mut files = Vec::new();
-        for piece in &self.pieces.all {
-            lines += &format!(
-                "{}{} % {}:{}\n",
-                text_if(piece.is_optional, "% "),
-                self.line(&piece.file()),
-                piece.kind().prefix(),
-                self.label(piece)
-            );
-            texts.push((piece.file(), self.float(piece, &caveats)));
-            if let Some(figure) = piece.figure() {
-                files.push(GeneratedFile::plot(
-                    &format!("{directory}/{}", piece.stem),
-                    figure,
-                ));
-            }
+        for piece in &self.pieces.figures {
+            let Piece { stem, float, .. } = piece;
+            let text = figure_float(&self.label(piece), &self.path(stem), float);
+            texts.push((self.add_line(&mut lines, Kind::Figure, piece), text));
+            files.push(GeneratedFile::plot(&format!("{directory}/{stem}"), float));
+        }
+        for piece in &self.pieces.tables {
+            let text = self.table(piece, &caveats);
+            texts.push((self.add_line(&mut lines, Kind::Table, piece), text));
         }
         for (file, text) in texts {
             files.push(GeneratedFile::tex(&format!("{directory}/{file}"), &text));
@@ -245,6 +239,14 @@ impl<'r> Experiment<'r> {
             &self.subsection(&lines),
         ));
         files
+    }
+
+    /// Adds the line of a float to the subsection, and returns the float's file: `table-results`.
+    fn add_line<T>(&self, lines: &mut String, kind: Kind, piece: &Piece<T>) -> String {
+        let file = format!("{}-{}", kind.counter(), piece.stem);
+        let line = text_if(piece.is_optional, "% ") + &self.line(&file);
+        *lines += &format!("{line} % {}:{}\n", kind.prefix(), self.label(piece));
+        file
     }
 
     fn line(&self, file: &str) -> String {
@@ -266,7 +268,7 @@ impl<'r> Experiment<'r> {
     }
 
     fn description(&self) -> String {
-        let mut sentences = Design::new(self.context()).sentences();
+        let mut sentences = description::design(self.context());
         sentences.push(directories_sentence(self.context().data, None));
         sentences.extend(self.missing_timelines());
         sentences.join(" ")
@@ -276,7 +278,7 @@ impl<'r> Experiment<'r> {
     fn missing_timelines(&self) -> Option<String> {
         let groups = sweep::groups(self.context());
         let with_faults = groups.iter().filter(|group| group.has_faults()).count();
-        let figures = self.pieces.lead().filter_map(Piece::figure);
+        let figures = lead(&self.pieces.figures);
         let drawn = figures.filter(|figure| is_timeline(figure)).count();
         (1..with_faults).contains(&drawn).then(|| {
             format!("The timelines show {drawn} of the {with_faults} configurations with faults.")
@@ -284,24 +286,17 @@ impl<'r> Experiment<'r> {
     }
 
     /// A table brings those of its caveats that are not among the `stated` ones.
-    fn float(&self, piece: &Piece, stated: &[String]) -> String {
-        match &piece.float {
-            Float::Figure(figure) => {
-                figure_float(&self.label(piece), &self.path(&piece.stem), figure)
-            }
-            Float::Table(table) => {
-                let mut table = table.as_ref().clone();
-                let subject = table.title().to_owned();
-                // Several experiments have tables with the same title.
-                table.own_title = Some(format!(
-                    "{} (experiment “{}”)",
-                    table.title(),
-                    self.name.readable
-                ));
-                table.name = self.label(piece);
-                table.caveats.retain(|caveat| !stated.contains(caveat));
-                caveats_paragraph(&table.caveats) + &table_float(&table, &subject)
-            }
-        }
+    fn table(&self, piece: &Piece<Table>, stated: &[String]) -> String {
+        let mut table = piece.float.clone();
+        let subject = table.title().to_owned();
+        // Several experiments have tables with the same title.
+        table.own_title = Some(format!(
+            "{} (experiment “{}”)",
+            table.title(),
+            self.name.readable
+        ));
+        table.name = self.label(piece);
+        table.caveats.retain(|caveat| !stated.contains(caveat));
+        caveats_paragraph(&table.caveats) + &table_float(&table, &subject)
     }
 }
