@@ -7,6 +7,7 @@ use telegraft_history::{Consistency, Kind, Percentiles, Staleness};
 
 use super::violations::truncated;
 use crate::groups::group::Group;
+use crate::input::data::Data;
 use crate::input::run::{Run, sum};
 use crate::input::stress::{Stress, StressOutcome};
 use crate::lists::{distinct, listed, text_if};
@@ -35,10 +36,7 @@ const GUARANTEES_HELD: &str =
 
 /// Returns the conditions of all stress runs, for captions.
 pub(crate) fn conditions(context: &Context<'_>) -> String {
-    let runs = context.data.stress.iter();
-    let runs: Vec<_> = runs
-        .filter_map(|stress| context.data.run_of(stress))
-        .collect();
+    let runs = measurements(context.data);
     let groups = context.select(Group::is_stress);
     let description = Description::new(context, &groups, &Scope::default());
     machine::conditions(description.whole(), machine::describe(context.data, &runs))
@@ -94,11 +92,7 @@ pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
     if !missed.is_empty() {
         findings.push(format!("no stress run reached the scenario {missed}"));
     }
-    let runs: Vec<_> = data
-        .stress
-        .iter()
-        .filter_map(|stress| data.run_of(stress))
-        .collect();
+    let runs = measurements(data);
     let kept_leader = |run: &&Run| run.config().replicas > 1 && run.leader_changes() == 0;
     // Without events.csv, the changes of the leader are unknown.
     let has_stable_leader = runs
@@ -141,6 +135,12 @@ pub(super) fn detailed_findings(context: &Context<'_>) -> Vec<Text> {
     findings
 }
 
+/// Returns the stress runs that `runs.csv` has.
+pub(super) fn measurements(data: &Data) -> Vec<&Run> {
+    let stress = data.stress.iter();
+    stress.filter_map(|stress| data.run_of(stress)).collect()
+}
+
 /// Returns the verdicts that could be read.
 pub(crate) fn verdicts(stress: &[Stress]) -> impl Iterator<Item = &StressVerdict> + Clone {
     stress.iter().filter_map(|stress| stress.verdict.as_ref())
@@ -165,10 +165,6 @@ fn effective_count(stress: &[Stress]) -> u64 {
     })
 }
 
-fn runs(n: usize) -> String {
-    pluralize(n, "stress run")
-}
-
 /// Describes how much was checked.
 fn coverage_sentence(stress: &[Stress]) -> String {
     let sizes: BTreeSet<usize> = verdicts(stress).map(|verdict| verdict.replicas).collect();
@@ -179,7 +175,7 @@ fn coverage_sentence(stress: &[Stress]) -> String {
     format!(
         "The check covers {} on {replicas} replica{plural}: {} s with {} operations (failed ones included) and {} acknowledged messages, and {} \
          with an observed effect ({}).",
-        runs(stress.len()),
+        pluralize(stress.len(), "stress run"),
         all_digits(seconds.round()),
         count(sum(stress.iter().map(Stress::operations))),
         count(acknowledged),
@@ -196,45 +192,31 @@ fn runs_with(stress: &[Stress], outcome: StressOutcome) -> impl Iterator<Item = 
 
 /// Returns the overall verdict: the worst of any run.
 fn answer(stress: &[Stress]) -> ConsistencyVerdict {
+    use StressOutcome::{Consistent, Inconclusive, Violated};
     let count_runs = |outcome| runs_with(stress, outcome).count();
-    let violated = count_runs(StressOutcome::Violated);
-    let inconclusive = count_runs(StressOutcome::Inconclusive);
-    let all = stress.len();
-    let others = |rest: &[(usize, StressOutcome)]| {
-        let rest = rest.iter().filter(|(n, _)| *n > 0);
-        let rest: Vec<String> = rest.map(|(n, outcome)| format!("{n} {outcome}")).collect();
-        match rest.as_slice() {
-            [] => String::new(),
-            rest => format!(" Other runs: {}.", listed(rest, "and")),
-        }
+    let some = |outcome| some_of(count_runs(outcome), stress.len(), "stress run");
+    let others = |outcomes: &[StressOutcome]| {
+        let found = outcomes.iter().filter(|outcome| count_runs(**outcome) > 0);
+        let counts = found.map(|outcome| format!("{} {outcome}", count_runs(*outcome)));
+        let counts = listed(counts, "and");
+        text_if(!counts.is_empty(), format!(" Other runs: {counts}."))
     };
-    let consistent = count_runs(StressOutcome::Consistent);
-    match (violated, inconclusive) {
-        (0, 0) => consistent_answer(stress),
-        (0, inconclusive) => ConsistencyVerdict::labelled(
-            None,
-            "Inconclusive:",
-            &format!(
-                "{} tested less than planned ({}). No recorded response violates a guarantee.{}",
-                some_of(inconclusive, all, "stress run"),
-                truncated(
-                    &distinct(stress.iter().flat_map(Stress::inconclusive_reasons)).join("; ")
-                ),
-                others(&[(consistent, StressOutcome::Consistent)])
-            ),
-        ),
-        (violated, _) => ConsistencyVerdict::labelled(
-            Some(false),
-            "Violated:",
-            &format!(
-                "in {} the cluster violated a guarantee.{}",
-                some_of(violated, all, "stress run"),
-                others(&[
-                    (consistent, StressOutcome::Consistent),
-                    (inconclusive, StressOutcome::Inconclusive)
-                ])
-            ),
-        ),
+    if count_runs(Violated) > 0 {
+        let runs = some(Violated);
+        let others = others(&[Consistent, Inconclusive]);
+        let text = format!("in {runs} the cluster violated a guarantee.{others}");
+        ConsistencyVerdict::labelled(Some(false), "Violated:", &text)
+    } else if count_runs(Inconclusive) > 0 {
+        let reasons = distinct(stress.iter().flat_map(Stress::inconclusive_reasons));
+        let text = format!(
+            "{} tested less than planned ({}). No recorded response violates a guarantee.{}",
+            some(Inconclusive),
+            truncated(&reasons.join("; ")),
+            others(&[Consistent])
+        );
+        ConsistencyVerdict::labelled(None, "Inconclusive:", &text)
+    } else {
+        consistent_answer(stress)
     }
 }
 

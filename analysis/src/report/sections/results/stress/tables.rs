@@ -8,6 +8,7 @@ use telegraft_history::{Consistency, Kind, Percentiles};
 use super::answer::{self, conditions};
 use crate::input::run::sum;
 use crate::input::stress::{Stress, StressOutcome};
+use crate::lists::grouped_by;
 use crate::number::count;
 use crate::report::document::{Cell, Column, Role, Table, Text};
 use crate::report::wording::context::Context;
@@ -126,14 +127,6 @@ fn run_notes(verdict: &StressVerdict) -> Vec<String> {
 /// The maximum number of notes for one run.
 const MAX_NOTES: usize = 12;
 
-/// One kind of fault over all runs.
-#[derive(Default)]
-struct FaultTotals {
-    runs: u64,
-    runs_without_effect: u64,
-    tally: Tally,
-}
-
 /// A row for each requested kind of fault.
 pub(super) fn faults(context: &Context<'_>) -> Table {
     let columns = [
@@ -145,21 +138,14 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
         Column::text("seen", "observed"),
     ];
     let mut table = empty_table(context, "stress-faults", FAULTS_CAPTION, &columns);
-    let mut kinds: BTreeMap<FaultKind, FaultTotals> = BTreeMap::new();
+    let mut kinds: BTreeMap<FaultKind, Vec<Tally>> = BTreeMap::new();
     for (kind, tally) in verdicts(context).flat_map(|verdict| &verdict.faults) {
-        let totals = kinds.entry(*kind).or_default();
-        totals.runs += 1;
-        totals.runs_without_effect += u64::from(tally.happened == 0);
-        totals.tally.scheduled = totals.tally.scheduled.saturating_add(tally.scheduled);
-        totals.tally.done = totals.tally.done.saturating_add(tally.done);
-        totals.tally.happened = totals.tally.happened.saturating_add(tally.happened);
+        kinds.entry(*kind).or_default().push(*tally);
     }
-    for (kind, totals) in kinds {
-        let FaultTotals {
-            runs,
-            runs_without_effect,
-            tally,
-        } = totals;
+    for (kind, tallies) in kinds {
+        let total = |count: fn(&Tally) -> u64| sum(tallies.iter().map(count));
+        let runs = tallies.len() as u64;
+        let runs_without_effect = total(|tally| u64::from(tally.happened == 0));
         let runs = match runs_without_effect {
             0 => Cell::text(runs.to_string()),
             ineffective => Cell::phrase(
@@ -171,9 +157,9 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
         table.row(vec![
             Cell::text(kind.name()).marked_if(runs_without_effect > 0),
             runs,
-            Cell::count(tally.scheduled),
-            Cell::count(tally.done),
-            Cell::count(tally.happened),
+            Cell::count(total(|tally| tally.scheduled)),
+            Cell::count(total(|tally| tally.done)),
+            Cell::count(total(|tally| tally.happened)),
             observed_effect(context, kind),
         ]);
     }
@@ -207,8 +193,7 @@ fn proxy_total(context: &Context<'_>, count: fn(&LinkTotals) -> u64) -> u64 {
 /// those of frames from the links.
 fn observed_effect(context: &Context<'_>, kind: FaultKind) -> Cell {
     let frames = |counter| proxy_total(context, counter);
-    let runs = context.data.stress.iter();
-    let runs = runs.filter_map(|stress| context.data.run_of(stress));
+    let runs = answer::measurements(context.data).into_iter();
     let events = runs.flat_map(|run| &run.events);
     let events = events.filter(|event| event.event == kind.begin()).count() as u64;
     let (number, noun, verb) = match kind {
@@ -282,20 +267,12 @@ pub(super) fn operations(context: &Context<'_>) -> Table {
         Column::text("promise", "guarantee"),
     ];
     let mut table = empty_table(context, "stress-operations", OPERATIONS_CAPTION, &columns);
-    let mut outcome_counts: BTreeMap<(Kind, Option<Consistency>), [u64; 3]> = BTreeMap::new();
-    for outcomes in verdicts(context).flat_map(|verdict| &verdict.check.operations) {
-        let counts = outcome_counts
-            .entry((outcomes.kind, outcomes.consistency))
-            .or_default();
-        for (sum, more) in counts
-            .iter_mut()
-            .zip([outcomes.ok, outcomes.failed, outcomes.unknown])
-        {
-            *sum = sum.saturating_add(more);
-        }
-    }
-    for ((kind, consistency), [ok, failed, unknown]) in outcome_counts {
-        let (name, guarantee) = match consistency {
+    let all = verdicts(context).flat_map(|verdict| &verdict.check.operations);
+    let mut kinds = grouped_by(all, |counts| (counts.kind, counts.consistency));
+    kinds.sort_by_key(|same| (same[0].kind, same[0].consistency));
+    for same in kinds {
+        let kind = same[0].kind;
+        let (name, guarantee) = match same[0].consistency {
             None if kind == Kind::Send => (
                 "–",
                 "an acknowledged message is stored once, and keeps its position",
@@ -311,9 +288,9 @@ pub(super) fn operations(context: &Context<'_>) -> Table {
         table.row(vec![
             Cell::text(kind.name()),
             Cell::text(name),
-            Cell::count(ok),
-            Cell::count(failed),
-            Cell::count(unknown),
+            Cell::count(sum(same.iter().map(|counts| counts.ok))),
+            Cell::count(sum(same.iter().map(|counts| counts.failed))),
+            Cell::count(sum(same.iter().map(|counts| counts.unknown))),
             Cell::text(guarantee),
         ]);
     }
@@ -340,21 +317,9 @@ pub(super) fn staleness(context: &Context<'_>) -> Table {
         let Some(staleness) = staleness.filter(|staleness| staleness.reads > 0) else {
             continue;
         };
-        let row = |measure: &str, percentiles: Percentiles| {
-            let mut cells = vec![
-                run_name(stress),
-                Cell::text(measure),
-                Cell::count(staleness.reads),
-            ];
-            cells.extend(
-                [
-                    percentiles.p50,
-                    percentiles.p90,
-                    percentiles.p99,
-                    percentiles.max,
-                ]
-                .map(Cell::count),
-            );
+        let row = |measure: &str, Percentiles { p50, p90, p99, max }| {
+            let mut cells = vec![run_name(stress), Cell::text(measure)];
+            cells.extend([staleness.reads, p50, p90, p99, max].map(Cell::count));
             cells
         };
         table.row(row("ms", staleness.milliseconds));
