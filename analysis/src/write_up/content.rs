@@ -10,8 +10,10 @@ use crate::report::document::text::{escape, first_sentence};
 use crate::report::document::{Block, Document, Figure, MARK, Section, Table, Text};
 use crate::report::quotable::Quotable;
 
-/// Returns the link target of a figure.
-pub(super) type Link<'a> = dyn FnMut(&Figure) -> Result<String, Problem> + 'a;
+/// The link target of a figure, and what its author must know about it.
+pub(super) type Link = (String, Option<Concern>);
+
+type FindLink<'a> = dyn FnMut(&Figure) -> Result<Link, Problem> + 'a;
 
 /// What a marker asks for.
 pub(super) struct Content {
@@ -28,7 +30,7 @@ pub(super) fn content(
     report: &Quotable,
     request: Request<'_>,
     file: &Path,
-    link: &mut Link<'_>,
+    link: &mut FindLink<'_>,
 ) -> Result<Content, Problem> {
     let report = match request.experiment() {
         Some(name) => experiment(report, name)?,
@@ -38,7 +40,7 @@ pub(super) fn content(
     let name = request.name;
     let markdown = match request.kind {
         MarkerKind::Table => table(document, name)?.for_readers().markdown_with_caption(),
-        MarkerKind::Figure => figure(document, name, link)?,
+        MarkerKind::Figure => return figure(document, name, link),
         MarkerKind::Findings => findings(document, name)?,
         MarkerKind::Value => return value(report, name, file),
     };
@@ -59,19 +61,17 @@ pub(super) fn table<'a>(document: &'a Document, name: &str) -> Result<&'a Table,
     find("table", name, tables.map(|table| (&*table.name, table)))
 }
 
-fn figure(document: &Document, name: &str, link: &mut Link<'_>) -> Result<String, Problem> {
+fn figure(document: &Document, name: &str, link: &mut FindLink<'_>) -> Result<Content, Problem> {
     let figures = document.figures().into_iter();
     let figure = find("figure", name, figures.map(|one| (&*one.name, one)))?;
-    let picture = format!(
-        "![{}]({})",
-        escape(first_sentence(&figure.alt)).replace(']', "\\]"),
-        link(figure)?
-    );
+    let (target, concern) = link(figure)?;
+    let alt = escape(first_sentence(&figure.alt)).replace(']', "\\]");
+    let title = escape(figure.title.trim_end_matches('.'));
     let caption = figure.whole_caption().markdown();
-    Ok(format!(
-        "{picture}\n\n*{}.* {caption}",
-        escape(figure.title.trim_end_matches('.'))
-    ))
+    Ok(Content {
+        markdown: format!("![{alt}]({target})\n\n*{title}.* {caption}"),
+        concerns: concern.into_iter().collect(),
+    })
 }
 
 /// Returns the items of a section's own lists, warnings first.

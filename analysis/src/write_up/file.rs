@@ -10,7 +10,7 @@ use tempfile::NamedTempFile;
 
 use telegraft_formats::results::{Percentile, ResultsError};
 
-use super::content::{Content, content};
+use super::content::{Content, Link, content};
 use super::error::{LineError, Problem};
 use super::markers::{FROM, Request};
 use super::refresh::refresh;
@@ -192,23 +192,12 @@ impl Results {
 
     /// Returns what a marker asks for. A plot that must be written for it is added to `copies`.
     fn content(&self, request: Request<'_>, copies: &mut PlotCopies) -> Result<Content, Problem> {
-        let mut concerns = Vec::new();
-        let mut link = |figure: &Figure| {
-            let (target, concern) = self.link(figure, copies)?;
-            concerns.extend(concern);
-            Ok(target)
-        };
-        let mut content = content(&self.report, request, &self.file, &mut link)?;
-        content.concerns.extend(concerns);
-        Ok(content)
+        let mut link = |figure: &Figure| self.link(figure, copies);
+        content(&self.report, request, &self.file, &mut link)
     }
 
-    /// Returns the link target of a figure, with a concern if the report has another plot.
-    fn link(
-        &self,
-        figure: &Figure,
-        copies: &mut PlotCopies,
-    ) -> Result<(String, Option<Concern>), Problem> {
+    /// The link has a concern if the report has another plot.
+    fn link(&self, figure: &Figure, copies: &mut PlotCopies) -> Result<Link, Problem> {
         let target =
             |directory: &Path, name: &str| url(&relative(&self.file, directory).join(name));
         let mut name = format!("{}.svg", figure.name);

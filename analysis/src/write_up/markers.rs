@@ -222,56 +222,39 @@ fn next_comment(source: &str, from: usize, in_content: bool) -> Option<Comment<'
     }
 }
 
-/// The run of backticks or tildes that opens a code block.
-#[derive(Clone, Copy)]
-struct Fence {
-    character: char,
-    len: usize,
-}
-
 /// If the offset `at` is in a fenced code block, returns the block's end. Looks for fences from
 /// `from` on, which must be outside of fenced code. (CommonMark 0.31.2, section 4.5.)
 fn end_of_code(source: &str, from: usize, at: usize) -> Option<usize> {
-    let mut open_fence: Option<Fence> = None;
+    // A fence is a run of backticks or of tildes.
+    let mut open_fence: Option<&str> = None;
     let mut line_start = from;
-    // A fence must begin its line, so the rest of a line that began before `from` is not a fence.
-    let mut starts_at_line_start = from == 0 || source[..from].ends_with('\n');
     for line in source[from..].split_inclusive('\n') {
         if line_start > at && open_fence.is_none() {
             return None;
         }
         let unindented = line.trim_start_matches(' ');
         let indent = line.len() - unindented.len();
-        let fence_char = unindented.chars().next().filter(|c| matches!(c, '`' | '~'));
-        let fence_len = fence_char.map_or(0, |fence_char| {
-            unindented.len() - unindented.trim_start_matches(fence_char).len()
-        });
-        let rest = &unindented[fence_len..];
-        if let Some(fence_char) = fence_char
-            && starts_at_line_start
-            && indent <= 3
-            && fence_len >= 3
-        {
-            open_fence = match open_fence {
-                None if fence_char == '`' && rest.contains('`') => None,
-                None => Some(Fence {
-                    character: fence_char,
-                    len: fence_len,
-                }),
-                Some(open)
-                    if open.character == fence_char
-                        && fence_len >= open.len
-                        && rest.trim().is_empty() =>
-                {
+        let sign = if unindented.starts_with('~') {
+            '~'
+        } else {
+            '`'
+        };
+        let rest = unindented.trim_start_matches(sign);
+        let fence = &unindented[..unindented.len() - rest.len()];
+        // A fence must begin its line, so the rest of a line that began before `from` is not a fence.
+        let is_whole_line = line_start == 0 || source[..line_start].ends_with('\n');
+        if is_whole_line && indent <= 3 && fence.len() >= 3 {
+            match open_fence {
+                None if sign == '~' || !rest.contains('`') => open_fence = Some(fence),
+                Some(open) if fence.starts_with(open) && rest.trim().is_empty() => {
                     if line_start > at {
                         return Some(line_start + line.len());
                     }
-                    None
+                    open_fence = None;
                 }
-                unchanged => unchanged,
-            };
+                _ => {}
+            }
         }
-        starts_at_line_start = true;
         line_start += line.len();
     }
     // An unclosed code block extends to the end of the file.

@@ -30,7 +30,7 @@ struct Key<'k> {
 /// The cells of one report that a key fits. There is at least one.
 struct Fits<'r> {
     report: &'r Quotable,
-    table: Table,
+    table: &'r Table,
     keys: RowKeys,
     rows: Vec<usize>,
     column: usize,
@@ -51,7 +51,7 @@ pub(super) fn value(report: &Quotable, key: &str, file: &Path) -> Result<Content
     if let [only] = &all[..]
         && let [row] = only.rows[..]
     {
-        return Ok(cell(&only.table, row, only.column));
+        return Ok(cell(only.table, row, only.column));
     }
     let mut keys = Vec::new();
     for fits in &all {
@@ -87,16 +87,16 @@ impl<'r> Fits<'r> {
 
     fn has_main_row(&self) -> bool {
         let mut rows = self.rows.iter();
-        rows.any(|row| self.report.is_main_row(&self.table, *row))
+        rows.any(|row| self.report.is_main_row(self.table, *row))
     }
 
     fn new(report: &'r Quotable, key: Key<'_>) -> Result<Self, Problem> {
         let name = key.table;
-        let table = table(&report.document, name)?.with_aliases();
+        let table = table(&report.document, name)?;
         let columns = table.columns.iter().map(|column| &*column.key).zip(0..);
         let item = format!("column of the table `{name}`");
         let column = find(&item, key.column, columns)?;
-        let keys = RowKeys::new(&table, report.precedence);
+        let keys = RowKeys::new(table, report.precedence);
         let rows = keys.find(key.row);
         if rows.is_empty() {
             let item = format!("row of the table `{name}`");

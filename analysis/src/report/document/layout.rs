@@ -97,7 +97,7 @@ fn answer_first(blocks: Vec<Block>) -> Vec<Block> {
     ));
     notes.extend(take_notes(&mut plots));
     let mut answers = answers.into_iter();
-    let mut arranged = Section::new("", "");
+    let mut arranged = Section::default();
     if let Some(first) = answers.next() {
         arranged.blocks.push(Block::Answer(first));
     }

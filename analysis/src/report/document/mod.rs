@@ -40,7 +40,7 @@ pub(crate) struct Document {
 }
 
 /// A section. Empty sections are left out.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Section {
     /// The section's anchor in the HTML page, for example `speed`; unique within the document.
     pub(crate) anchor: String,
@@ -207,10 +207,7 @@ impl Section {
         Section {
             anchor: anchor.to_owned(),
             title: title.into(),
-            is_question: false,
-            is_experiment: false,
-            blocks: Vec::new(),
-            sections: Vec::new(),
+            ..Section::default()
         }
     }
 

@@ -12,7 +12,7 @@ use crate::groups::metric::Metric;
 use crate::number::Number;
 
 /// A table. Each row has one cell per column.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Table {
     /// The name of its files in `tables/`, and of its anchor in the HTML report.
     pub(crate) name: String,
@@ -75,8 +75,6 @@ pub(crate) struct Column {
     pub(crate) is_confidence_interval: bool,
     /// Whether the column has a setting that names the rows of `telegraft table`.
     pub(crate) is_setting: bool,
-    /// A second key, under which programs and write-ups find the same values.
-    pub(crate) alias: Option<&'static str>,
     /// Pairs of a row id and the label that readers see instead. ⚠ The leading text cells identify
     /// a row in CSV, JSON and write-ups, so reword a row here and not in its cells.
     pub(crate) labels: Vec<(String, String)>,
@@ -148,14 +146,14 @@ impl Column {
     pub(crate) const P99: Column = Column::number("p99_ms", "p99", "ms").of(Metric::P99);
 
     const fn new(
-        key: Cow<'static, str>,
-        header: Cow<'static, str>,
+        key: &'static str,
+        header: &'static str,
         unit: &'static str,
         kind: ColumnKind,
     ) -> Self {
         Column {
-            key,
-            header,
+            key: Cow::Borrowed(key),
+            header: Cow::Borrowed(header),
             unit,
             kind,
             role: Role::ByPosition,
@@ -165,18 +163,12 @@ impl Column {
             data_only: false,
             is_confidence_interval: false,
             is_setting: false,
-            alias: None,
             labels: Vec::new(),
         }
     }
 
     pub(crate) const fn text(key: &'static str, header: &'static str) -> Self {
-        Column::new(
-            Cow::Borrowed(key),
-            Cow::Borrowed(header),
-            "",
-            ColumnKind::Text,
-        )
+        Column::new(key, header, "", ColumnKind::Text)
     }
 
     pub(crate) const fn number(
@@ -184,12 +176,7 @@ impl Column {
         header: &'static str,
         unit: &'static str,
     ) -> Self {
-        Column::new(
-            Cow::Borrowed(key),
-            Cow::Borrowed(header),
-            unit,
-            ColumnKind::Number,
-        )
+        Column::new(key, header, unit, ColumnKind::Number)
     }
 
     pub(crate) const fn interval(
@@ -197,12 +184,7 @@ impl Column {
         header: &'static str,
         unit: &'static str,
     ) -> Self {
-        Column::new(
-            Cow::Borrowed(key),
-            Cow::Borrowed(header),
-            unit,
-            ColumnKind::Interval,
-        )
+        Column::new(key, header, unit, ColumnKind::Interval)
     }
 
     /// Returns a column for the confidence intervals of the previous column.
@@ -219,9 +201,15 @@ impl Column {
         }
     }
 
+    fn named(mut self, key: String, header: impl Into<Cow<'static, str>>) -> Self {
+        self.key = key.into();
+        self.header = header.into();
+        self
+    }
+
     /// Returns a text column whose names are only known at run time.
     pub(crate) fn owned_text(key: String, header: impl Into<Cow<'static, str>>) -> Self {
-        Column::new(key.into(), header.into(), "", ColumnKind::Text)
+        Column::text("", "").named(key, header)
     }
 
     pub(crate) fn owned_number(
@@ -229,7 +217,7 @@ impl Column {
         header: impl Into<Cow<'static, str>>,
         unit: &'static str,
     ) -> Self {
-        Column::new(key.into(), header.into(), unit, ColumnKind::Number)
+        Column::number("", "", unit).named(key, header)
     }
 
     pub(crate) fn owned_interval(
@@ -237,7 +225,7 @@ impl Column {
         header: impl Into<Cow<'static, str>>,
         unit: &'static str,
     ) -> Self {
-        Column::new(key.into(), header.into(), unit, ColumnKind::Interval)
+        Column::interval("", "", unit).named(key, header)
     }
 
     /// Returns the column of a percentile in milliseconds. `prefix` begins the key and the heading;
@@ -274,12 +262,6 @@ impl Column {
     pub(crate) const fn data_only(mut self) -> Self {
         self.data_only = true;
         self.file_only()
-    }
-
-    /// Adds `key` as an alias.
-    pub(crate) const fn with_alias(mut self, key: &'static str) -> Self {
-        self.alias = Some(key);
-        self
     }
 
     pub(crate) fn labelled(mut self, labels: &[(&str, &str)]) -> Self {
@@ -410,22 +392,9 @@ impl Table {
     pub(crate) fn new(name: impl Into<String>, caption: Text, columns: &[Column]) -> Self {
         Table {
             name: name.into(),
-            own_title: None,
             caption,
-            set_up: String::new(),
-            conditions: String::new(),
             columns: columns.to_vec(),
-            rows: Vec::new(),
-            notes: Vec::new(),
-            output: OutputKind::SectionTable,
-            facts: Vec::new(),
-            shown_by_row: Vec::new(),
-            csv_only_marks: Vec::new(),
-            caveats: Vec::new(),
-            preferred_rows: Vec::new(),
-            fixed_rate_rows: Vec::new(),
-            data_only_rows: Vec::new(),
-            command: String::new(),
+            ..Table::default()
         }
     }
 
@@ -444,23 +413,15 @@ impl Table {
         self.columns.iter().position(|column| column.key == key)
     }
 
-    /// Returns the table with a column of its own for each alias.
-    pub(crate) fn with_aliases(&self) -> Table {
-        let mut table = self.clone();
-        for (at, column) in self.columns.iter().enumerate().rev() {
-            let Some(key) = column.alias else { continue };
-            table.columns.insert(
-                at,
-                Column {
-                    key: key.into(),
-                    ..column.clone()
-                },
-            );
-            for row in &mut table.rows {
-                row.insert(at, row[at].clone());
+    /// Adds a column with a cell for each row. The first column creates the rows.
+    pub(crate) fn append_column(&mut self, column: Column, cells: impl IntoIterator<Item = Cell>) {
+        for (at, cell) in cells.into_iter().enumerate() {
+            if self.columns.is_empty() {
+                self.rows.push(Vec::new());
             }
+            self.rows[at].push(cell);
         }
-        table
+        self.columns.push(column);
     }
 
     pub(crate) fn remove_column(&mut self, at: usize) {

@@ -215,10 +215,7 @@ fn with_curly_quotes(text: &str) -> String {
 pub(crate) fn escape(text: &str) -> String {
     let mut escaped = String::new();
     for c in one_line(text).chars() {
-        if matches!(
-            c,
-            '|' | '<' | '*' | '_' | '`' | '[' | '\\' | '&' | '~' | '$'
-        ) {
+        if r"|<*_`[\&~$".contains(c) {
             escaped.push('\\');
         }
         escaped.push(c);

@@ -12,7 +12,7 @@ use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::op::Op;
 use crate::input::run::PER_MILLE;
-use crate::report::document::{Document, Table, Text};
+use crate::report::document::{Document, Text};
 use crate::report::sections::summary::{Milliseconds, Summary};
 use crate::report::wording::context::Context;
 
@@ -98,7 +98,7 @@ struct FigureJson<'a> {
 
 /// A JSON object that keeps its order.
 #[derive(Debug)]
-struct OrderedMap<T>(Vec<(String, T)>);
+pub(super) struct OrderedMap<T>(pub(super) Vec<(String, T)>);
 
 impl<T: Serialize> Serialize for OrderedMap<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -126,8 +126,7 @@ pub(crate) fn report_json(
         environment: source.environment.as_ref().map(row_json),
     });
     let tables = document.tables().into_iter();
-    let tables: Vec<Table> = tables.map(Table::with_aliases).collect();
-    let named_tables = tables.iter().map(|one| (one.name.clone(), one.json()));
+    let named_tables = tables.map(|one| (one.name.clone(), one.json()));
     let figures = document.figures();
     let figures = figures.iter().map(|figure| FigureJson {
         name: &figure.name,
@@ -301,7 +300,7 @@ mod tests {
     use super::*;
     use crate::report;
     use crate::report::document::Section;
-    use crate::report::document::{Cell, Column};
+    use crate::report::document::{Cell, Column, Table};
 
     #[test]
     fn json_has_tables_findings_runs_and_configurations() {

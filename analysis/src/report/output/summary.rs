@@ -73,53 +73,38 @@ impl Summary {
 
     /// Returns the main table with its notes, and the doubts that they explain.
     pub(in crate::report) fn main_table(&self, layout: &Layout) -> (String, Vec<Doubt>) {
-        match &layout.results {
-            Some(results) => (with_notes(results), results.doubts()),
-            None => (
-                styled_table(&table(&self.rows)) + &self.row_notes(),
-                self.doubts(),
-            ),
+        if let Some(results) = &layout.results {
+            return (with_notes(results), results.doubts());
         }
-    }
-
-    /// Returns the doubts on the values of the main table.
-    fn doubts(&self) -> Vec<Doubt> {
-        let mut all: Vec<Doubt> = self
-            .rows
-            .iter()
-            .flat_map(|row| row.doubts.clone())
-            .collect();
-        if table(&self.rows).position("ceiling").is_some() {
-            all.extend(self.rows.iter().flat_map(|row| row.ceiling_doubts.clone()));
+        let table = table(&self.rows);
+        let mut all_doubts = Vec::new();
+        let mut reasons_by_mark = Vec::new();
+        for row in &self.rows {
+            all_doubts.extend_from_slice(&row.doubts);
+            reasons_by_mark.push([row.remarks.clone(), doubts::reasons(&row.doubts)].concat());
         }
-        all
+        if table.position("ceiling").is_some() {
+            for row in &self.rows {
+                all_doubts.extend_from_slice(&row.ceiling_doubts);
+                reasons_by_mark.push(doubts::reasons(&row.ceiling_doubts));
+            }
+        }
+        reasons_by_mark.retain(|reasons| !reasons.is_empty());
+        let notes = self.row_notes(&all_doubts, &reasons_by_mark);
+        (styled_table(&table) + &notes, all_doubts)
     }
 
     /// Explains the marks below the table, because a terminal has no room for another column.
-    fn row_notes(&self) -> String {
+    fn row_notes(&self, all_doubts: &[Doubt], reasons_by_mark: &[Vec<String>]) -> String {
         let mut reasons = distinct(self.rows.iter().flat_map(|row| row.remarks.clone()));
-        reasons.extend(doubts::reasons(&self.doubts()));
-        let joined = doubts::joined_reasons(&reasons, &self.reasons_by_mark());
+        reasons.extend(doubts::reasons(all_doubts));
+        let joined = doubts::joined_reasons(&reasons, reasons_by_mark);
         let remarks = text_if(
             !reasons.is_empty(),
             note(&format!("Marked rows: {MARK} {joined}.")),
         );
         let is_sparse = self.rows.iter().any(|row| !row.sparse.is_empty());
         remarks + &text_if(is_sparse, note(FEW_SAMPLES))
-    }
-
-    /// Returns the reasons of each marked row and of each marked ceiling.
-    fn reasons_by_mark(&self) -> Vec<Vec<String>> {
-        let has_ceiling = table(&self.rows).position("ceiling").is_some();
-        let mut by_mark = Vec::new();
-        for row in &self.rows {
-            by_mark.push([row.remarks.clone(), doubts::reasons(&row.doubts)].concat());
-            if has_ceiling {
-                by_mark.push(doubts::reasons(&row.ceiling_doubts));
-            }
-        }
-        by_mark.retain(|reasons| !reasons.is_empty());
-        by_mark
     }
 
     pub(in crate::report) fn styled_verdict(&self) -> String {
@@ -267,24 +252,11 @@ impl TextColumn {
 /// Returns the main table, with shorter headers and fewer columns than on the page.
 fn table(rows: &[Row]) -> Table {
     let rows: Vec<Row> = rows.iter().map(Row::shown).collect();
-    let mut contents = name_columns(&rows);
-    contents.extend(result_columns(&rows));
-    let columns: Vec<Column> = contents
-        .iter()
-        .map(|content| content.column.clone())
-        .collect();
-    let mut table = Table::new("summary", Text::default(), &columns);
-    for index in 0..rows.len() {
-        table.row(
-            contents
-                .iter()
-                .map(|content| Cell::text(&content.cells[index]))
-                .collect(),
-        );
+    let mut table = Table::default();
+    for text in name_columns(&rows).into_iter().chain(result_columns(&rows)) {
+        table.append_column(text.column, text.cells.into_iter().map(Cell::Text));
     }
-    let Some(mut table) = table.for_terminal() else {
-        return Table::new("summary", Text::default(), &[]);
-    };
+    let mut table = table.for_terminal().unwrap_or_default();
     let has_audit_problem = |row: &Row| matches!(row.audit, Audit::Failed | Audit::Partly { .. });
     // Two columns are dispensable: the verdict covers the audits that passed, and no answer quotes
     // the ceiling.

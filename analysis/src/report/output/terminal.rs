@@ -1,5 +1,6 @@
 //! Writes reports for the terminal: the most important tables and findings.
 
+use super::summary::paragraphs;
 use crate::groups::metric::Metric;
 use crate::report::document::text::{one_line, wrap};
 use crate::report::document::{Document, MARK, OutputKind, Table, TableId, Text};
@@ -49,26 +50,21 @@ const SHOWN: &[TableId] = &[
 
 /// Returns the text for a terminal with 110 columns, without colours.
 pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
-    let mut text = format!("{}\n", one_line(&document.title));
-    let mut push_paragraph = |content: String| {
-        if !content.trim().is_empty() {
-            text += &format!("\n{}\n", content.trim_end());
-        }
-    };
+    let mut parts = vec![one_line(&document.title)];
     let runs: Vec<_> = context.data.runs.iter().collect();
     let description = Description::new(context, &context.all(), &Scope::default());
     let set_up = wrap(&description.whole(), "").join("\n");
-    push_paragraph(format!(
+    parts.push(format!(
         "{set_up}\n{}",
         machine::describe(context.data, &runs)
     ));
     // The findings of stress runs precede the tables.
-    push_paragraph(bullets(
+    parts.push(bullets(
         stress::main_findings(context).iter().map(Text::terminal),
     ));
     let tables = SHOWN.iter().filter_map(|id| document.table(*id));
     for table in tables.filter_map(Table::for_terminal) {
-        push_paragraph(format!("{}\n{}", table.title(), table.terminal()));
+        parts.push(format!("{}\n{}", table.title(), table.terminal()));
     }
     let mut findings = warnings::marked_sentences(context);
     if let Some(note) = disturbed::noise_note(context) {
@@ -82,9 +78,9 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
         .iter()
         .filter(|section| topics::is_topic(section));
     findings.extend(sections.flat_map(|section| section.sentences().cloned()));
-    push_paragraph(bullets(findings.iter().map(Text::terminal)));
+    parts.push(bullets(findings.iter().map(Text::terminal)));
     let invalid = context.data.runs.iter().filter(|run| !run.valid());
-    push_paragraph(bullets(invalid.map(|run| {
+    parts.push(bullets(invalid.map(|run| {
         one_line(&format!(
             "{}: {}",
             run_name(run).shown(),
@@ -92,10 +88,10 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
         ))
     })));
     let problems = context.data.problems.iter();
-    push_paragraph(bullets(
+    parts.push(bullets(
         problems.map(|problem| one_line(&format!("{MARK} {problem}"))),
     ));
-    text
+    paragraphs(&parts)
 }
 
 fn bullets(sentences: impl Iterator<Item = String>) -> String {

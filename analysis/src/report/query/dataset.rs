@@ -414,6 +414,12 @@ impl Dimension {
             .map_or(NOTHING, |level| &level.spelled)
     }
 
+    /// Returns `None` if the value is missing or the default. Clients and rate always have theirs.
+    pub(super) fn non_default(&self, row: Row) -> Option<&str> {
+        let level = self.levels[row].as_ref()?;
+        (!level.is_default || self.kind == DimensionKind::Load).then_some(&*level.spelled)
+    }
+
     pub(super) fn value(&self, row: Row) -> Option<&SettingValue> {
         Some(&self.levels[row].as_ref()?.value)
     }

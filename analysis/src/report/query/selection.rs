@@ -49,16 +49,6 @@ fn unknown_name_error(kind: &str, given: &str, valid: Vec<String>) -> QueryError
     }
 }
 
-/// Returns a row's value in each dimension; `None` if it is missing or the default. Clients and
-/// rate always keep their value.
-fn non_default_values<'d>(row: Row, dimensions: &[&'d Dimension]) -> Vec<Option<&'d str>> {
-    let value = |dimension: &&'d Dimension| {
-        let level = dimension.levels[row].as_ref()?;
-        (!level.is_default || dimension.kind == DimensionKind::Load).then_some(&*level.spelled)
-    };
-    dimensions.iter().map(value).collect()
-}
-
 impl<'a> Selection<'a> {
     pub(crate) fn new(
         dataset: &'a dyn Dataset,
@@ -466,7 +456,10 @@ impl<'a> Selection<'a> {
     /// Telegraft over HTTP.
     pub(super) fn lines(&self, by: &[&Dimension], across: &[&Dimension]) -> Vec<Vec<Row>> {
         let exact = partition(&self.rows, by);
-        let merged = grouped_by(exact.concat(), |row| non_default_values(*row, by));
+        let merged = grouped_by(exact.concat(), |row| {
+            let values = by.iter().map(|dimension| dimension.non_default(*row));
+            values.collect::<Vec<_>>()
+        });
         let is_across_systems = across.iter().any(|dimension| dimension.is_system());
         let has_no_collisions = |line: &Vec<Row>| partition(line, across).len() == line.len();
         if is_across_systems && merged.iter().all(has_no_collisions) {

@@ -1,12 +1,11 @@
 //! Arranges a selection as a table.
 
-use super::QueryError;
 use super::dataset::{
     Dimension, Flag, MetricInfo, MetricKind, Reading, Row, SetUp, label, partition,
 };
-use super::notes;
 use super::renames::{Rename, Renames};
 use super::selection::Selection;
+use super::{QueryError, notes};
 use crate::groups::distortion::Distortion;
 use crate::lists::{join_non_empty, listed, text_if};
 use crate::number::Number;
@@ -14,9 +13,8 @@ use crate::report::document::text::one_line;
 use crate::report::document::{
     Cell, Column, ColumnKind, OutputKind, Table, Text, are_unknown, doubts, key_with,
 };
-use crate::report::wording::cells;
-use crate::report::wording::machine;
 use crate::report::wording::phrases::capitalized;
+use crate::report::wording::{cells, machine};
 
 /// The options of `telegraft table`.
 #[derive(Clone, Debug, Default)]
@@ -309,19 +307,6 @@ fn flagged_cell(value: Cell, flags: &[Flag]) -> Cell {
         // A dash cannot carry doubts.
         Cell::Unknown => value.marked_if(!flags.is_empty()),
         value => value.marked_if(flags.iter().any(|flag| flag.distortion().is_none())),
-    }
-}
-
-impl Table {
-    /// Adds a column with a cell for each row. The first column creates the rows.
-    pub(crate) fn append_column(&mut self, column: Column, cells: impl IntoIterator<Item = Cell>) {
-        for (at, cell) in cells.into_iter().enumerate() {
-            if self.columns.is_empty() {
-                self.rows.push(Vec::new());
-            }
-            self.rows[at].push(cell);
-        }
-        self.columns.push(column);
     }
 }
 

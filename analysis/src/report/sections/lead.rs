@@ -81,7 +81,7 @@ pub(super) fn blocks(
     summary: &Summary,
     sections: &mut [Section],
 ) -> Vec<Block> {
-    let mut lead = Section::new("", "");
+    let mut lead = Section::default();
     lead.blocks
         .push(Block::Answer(Text::plain(&summary.verdict)));
     lead.warnings(warnings::marked_sentences(context));

@@ -3,7 +3,7 @@
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Workload;
 
-use super::cells::{invalid_reason_in_words, is_excluded};
+use super::cells::{doubts_on, invalid_reason_in_words, is_excluded};
 use super::description::{Description, Scope};
 use super::phrases::main_op;
 use super::varied::{Distinctions, Varied, compared, is_from_suite_with_main_config, varied};
@@ -15,7 +15,7 @@ use crate::groups::settings::Aspect;
 use crate::input::data::{Data, Source};
 use crate::input::run::{P99, Run};
 use crate::input::system::is_default;
-use crate::lists::distinct;
+use crate::lists::{distinct, grouped_by};
 use crate::report::document::{Column, Doubt, Table, TableId, Text};
 use crate::report::wording::phrases::pluralize;
 
@@ -109,13 +109,7 @@ impl<'a> Context<'a> {
     pub(crate) fn doubts_of_run(&self, run: &Run) -> Vec<Doubt> {
         let mut alone = Group::new(vec![run]);
         alone.inherit_distortions(&self.groups);
-        let distortions = alone.distortions().into_iter();
-        distortions
-            .map(|distortion| Doubt {
-                distortion,
-                subject: run.name.clone(),
-            })
-            .collect()
+        doubts_on(&run.name, alone.distortions())
     }
 
     /// Returns the results on which answers and verdicts are based. If a user's program was
@@ -445,6 +439,15 @@ pub(crate) fn keep_first_directory<T>(
     items
 }
 
+/// Takes the reason of each run, and counts the runs that share one: `2 runs (its audit failed)`.
+pub(crate) fn runs_by_reason(reasons: impl Iterator<Item = String>) -> Vec<String> {
+    let count = |same: &Vec<String>| format!("{} ({})", pluralize(same.len(), "run"), same[0]);
+    grouped_by(reasons, String::clone)
+        .iter()
+        .map(count)
+        .collect()
+}
+
 /// Names the groups' excluded runs, with the reasons.
 pub(crate) fn excluded_runs_note(groups: &[&Group<'_>]) -> Option<Text> {
     let runs = groups.iter().flat_map(|group| &group.runs);
@@ -453,17 +456,12 @@ pub(crate) fn excluded_runs_note(groups: &[&Group<'_>]) -> Option<Text> {
     if invalid.is_empty() {
         return None;
     }
-    let mut parts = Vec::new();
-    if invalid.len() <= MAX_NAMED_RUNS {
-        for (name, reason) in &invalid {
-            parts.push(format!("{name} ({reason})"));
-        }
+    let parts = if invalid.len() <= MAX_NAMED_RUNS {
+        let named = |(name, reason)| format!("{name} ({reason})");
+        invalid.into_iter().map(named).collect()
     } else {
-        for reason in distinct(invalid.iter().map(|(_, reason)| reason)) {
-            let runs = invalid.iter().filter(|(_, other)| other == reason).count();
-            parts.push(format!("{} ({reason})", pluralize(runs, "run")));
-        }
-    }
+        runs_by_reason(invalid.into_iter().map(|(_, reason)| reason))
+    };
     let parts = parts.join(", ");
     Some(Text::warning(format!("Excluded as invalid: {parts}.")))
 }

@@ -63,7 +63,7 @@ fn document() -> Document {
 fn refreshed(source: &str) -> Result<String, Vec<LineError>> {
     refresh(source, |request| {
         let plots = request.from.unwrap_or("plots");
-        let mut link = |figure: &Figure| Ok(format!("{plots}/{}.svg", figure.name));
+        let mut link = |figure: &Figure| Ok((format!("{plots}/{}.svg", figure.name), None));
         let report = Quotable::new(document());
         content(&report, request, Path::new(""), &mut link).map(|content| content.markdown)
     })
@@ -233,7 +233,7 @@ fn a_warning_sign_in_a_label_is_part_of_the_key_and_no_mark() {
             from: None,
         },
         Path::new(""),
-        &mut |_| Ok(String::new()),
+        &mut |_| Ok((String::new(), None)),
     );
     assert_eq!(value.unwrap().markdown, "123", "{key}");
 }

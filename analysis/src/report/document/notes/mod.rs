@@ -15,7 +15,7 @@ use crate::groups::metric::Metric;
 use crate::lists::capitalized;
 
 /// The kinds of outputs. A few notes would be false in one, or repeat it.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) enum OutputKind {
     /// A table from `query/`, or a value that a write-up quotes.
     Table,
@@ -24,6 +24,7 @@ pub(crate) enum OutputKind {
     /// A plot over time from `query/`. It shows an outage as a gap.
     Timeline,
     /// A table or summary that a section builds. Its columns and caption give the timeouts.
+    #[default]
     SectionTable,
     /// A plot that a section builds.
     SectionPlot,

@@ -2,7 +2,7 @@
 
 use super::escape::{attribute, escaped_line, marked_up};
 use super::{command, file_links};
-use crate::lists::text_if;
+use crate::lists::{present, text_if};
 use crate::report::document::{Cell, Column, ColumnKind, Table};
 use crate::report::output::files::TABLES;
 
@@ -124,16 +124,11 @@ fn row(table: &Table, cells: &[Cell], column_wraps: &[bool]) -> String {
     let class = text_if(is_marked, " class=\"marked\"");
     let mut row = format!("<tr{class}>");
     for (index, (cell, column)) in cells.iter().zip(&table.columns).enumerate() {
-        let mut classes = Vec::new();
-        if column.kind != ColumnKind::Text {
-            classes.push("number");
-        }
-        if column_wraps[index] {
-            classes.push("long");
-        }
-        if *cell == Cell::Unknown {
-            classes.push("unknown");
-        }
+        let classes = present([
+            (column.kind != ColumnKind::Text).then_some("number"),
+            column_wraps[index].then_some("long"),
+            (*cell == Cell::Unknown).then_some("unknown"),
+        ]);
         let is_row_header = index == 0 && column.kind == ColumnKind::Text;
         let tag = if is_row_header { "th" } else { "td" };
         let mut attributes = String::new();

@@ -22,75 +22,56 @@ use crate::report::document::{
 /// The number of significant digits.
 const DIGITS: usize = 9;
 
-/// A column that only the CSV format has.
-struct ExtraColumn {
-    key: String,
-    /// One field for each row.
-    fields: Vec<String>,
-}
-
 impl Table {
     /// Returns the table without caption and notes.
     pub(crate) fn csv(&self) -> String {
+        let table = self.with_extra_columns();
         let mut writer = csv::Writer::from_writer(Vec::new());
-        let extra = self.extra_columns();
-        let ends_with_experiment = self
-            .columns
-            .last()
-            .is_some_and(|last| last.key == EXPERIMENT_COLUMN);
-        let mut write_record = |mut record: Vec<String>| {
-            // The experiment stays the last column.
-            if ends_with_experiment {
-                let at = record.len() - extra.len() - 1;
-                record[at..].rotate_left(1);
-            }
+        let mut write = |record: Vec<String>| {
             let written = writer.write_record(record);
             written.expect("rows have a cell for each column, and memory takes all of them");
         };
-        let mut header_row: Vec<String> = self.columns.iter().flat_map(headers).collect();
-        header_row.extend(extra.iter().map(|column| column.key.clone()));
-        write_record(header_row);
-        for (at, row) in self.rows.iter().enumerate() {
-            let cells = self.columns.iter().zip(row);
-            let mut record: Vec<String> = cells
-                .flat_map(|(column, cell)| fields(column, cell))
-                .collect();
-            record.extend(extra.iter().map(|column| column.fields[at].clone()));
-            write_record(record);
+        write(table.columns.iter().flat_map(headers).collect());
+        for row in &table.rows {
+            let cells = table.columns.iter().zip(row);
+            let record = cells.flat_map(|(column, cell)| fields(column, cell));
+            write(record.collect());
         }
         let bytes = writer.into_inner().expect("memory takes all of them");
         String::from_utf8(bytes).expect("it is made of text")
     }
 
-    /// Returns the extra columns that have values.
-    fn extra_columns(&self) -> Vec<ExtraColumn> {
-        let mut extra: Vec<ExtraColumn> = Vec::new();
+    /// Returns the table with those extra columns that have values.
+    fn with_extra_columns(&self) -> Table {
+        let mut table = self.clone();
         for (at, column) in self.columns.iter().enumerate() {
             for (row, cells) in self.rows.iter().enumerate() {
                 for (key, value) in extra_values(&column.key, &cells[at]) {
                     if self.position(&key).is_some() {
                         continue;
                     }
-                    let known = extra.iter().position(|column| column.key == key);
-                    let index = known.unwrap_or_else(|| {
-                        let fields = vec![String::new(); self.rows.len()];
-                        extra.push(ExtraColumn { key, fields });
-                        extra.len() - 1
-                    });
-                    extra[index].fields[row] = field(&value);
+                    let extra = table.position(&key).unwrap_or(table.columns.len());
+                    if extra == table.columns.len() {
+                        let unknown = vec![Cell::Unknown; self.rows.len()];
+                        table.append_column(Column::owned_text(key, ""), unknown);
+                    }
+                    table.rows[row][extra] = value;
                 }
             }
         }
-        let marked: Vec<String> = (0..self.rows.len())
-            .map(|at| self.marked_keys(at))
-            .collect();
-        if marked.iter().any(|keys| !keys.is_empty()) {
-            extra.push(ExtraColumn {
-                key: "marked".to_owned(),
-                fields: marked,
-            });
+        let marked = (0..self.rows.len()).map(|at| self.marked_keys(at));
+        if marked.clone().any(|keys| !keys.is_empty()) {
+            table.append_column(Column::text("marked", ""), marked.map(Cell::Text));
         }
-        extra
+        // The experiment stays the last column.
+        if let [others @ .., last] = &self.columns[..]
+            && last.key == EXPERIMENT_COLUMN
+        {
+            let cells = self.rows.iter().map(|row| row[others.len()].clone());
+            table.remove_column(others.len());
+            table.append_column(last.clone(), cells);
+        }
+        table
     }
 
     /// Returns the keys of the marked cells in a row.
@@ -152,17 +133,13 @@ fn fields(column: &Column, cell: &Cell) -> Vec<String> {
 }
 
 fn field(cell: &Cell) -> String {
-    match cell {
-        Cell::Text(text) | Cell::System(text, _) => spreadsheet_text(text),
-        Cell::PartlyMarked { unmarked, .. } => spreadsheet_text(unmarked),
+    match cell.unmarked() {
         Cell::Of(count, _) => count.to_string(),
-        Cell::Number(number) | Cell::Sparse(number) => decimal_digits(*number),
-        Cell::Interval(low, high) => format!("{}–{}", decimal_digits(*low), decimal_digits(*high)),
+        Cell::Number(number) | Cell::Sparse(number) => decimal_digits(number),
+        Cell::Interval(low, high) => format!("{}–{}", decimal_digits(low), decimal_digits(high)),
         Cell::BeyondTimeout => BEYOND_TIMEOUT.to_owned(),
-        Cell::Unknown => String::new(),
-        Cell::Phrase { value: cell, .. } | Cell::Marked(cell) | Cell::Doubted(cell, _) => {
-            field(cell)
-        }
+        Cell::Phrase { value, .. } => field(&value),
+        text => spreadsheet_text(&text.shown()),
     }
 }
 

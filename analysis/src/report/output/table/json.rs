@@ -14,10 +14,12 @@
 //! `high`, `null` if the value is unknown, or `">timeout"`.
 
 use serde::{Serialize, Serializer};
+use serde_json::Value;
 
 use super::csv::measured;
 use crate::number::Number;
-use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, ColumnKind, Table, Text};
+use crate::report::document::{Cell, Column, ColumnKind, Table, Text};
+use crate::report::output::json::OrderedMap;
 
 /// A table in the format that the module describes.
 #[derive(Debug, Serialize)]
@@ -26,7 +28,8 @@ pub(crate) struct TableJson<'a> {
     caption: String,
     conditions: &'a str,
     columns: Vec<ColumnJson>,
-    rows: Vec<RowJson<'a>>,
+    /// The cells by the keys of their columns.
+    rows: Vec<OrderedMap<&'a Cell>>,
     notes: Vec<String>,
 }
 
@@ -37,13 +40,6 @@ struct ColumnJson {
     /// `null` if the cells have no unit.
     unit: Option<&'static str>,
     kind: ColumnKind,
-}
-
-/// The cells of a row by the keys of their columns, in order.
-#[derive(Debug)]
-struct RowJson<'a> {
-    columns: &'a [Column],
-    cells: &'a [Cell],
 }
 
 impl Table {
@@ -59,66 +55,43 @@ impl Table {
             },
             kind: column.kind,
         };
-        let row = |cells| RowJson {
-            columns: &self.columns,
-            cells,
-        };
+        let keys = || self.columns.iter().map(|column| column.key.to_string());
+        let row = |cells| OrderedMap(keys().zip(cells).collect());
         TableJson {
             title: self.title(),
             caption: self.caption.terminal(),
             conditions: &self.conditions,
             columns: self.columns.iter().map(column).collect(),
-            rows: self.rows.iter().map(|cells| row(cells)).collect(),
+            rows: self.rows.iter().map(row).collect(),
             notes: self.all_notes().iter().map(Text::terminal).collect(),
         }
-    }
-}
-
-impl Serialize for RowJson<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_map(
-            self.columns
-                .iter()
-                .map(|column| &column.key)
-                .zip(self.cells),
-        )
     }
 }
 
 impl Serialize for Cell {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
-            Cell::Text(text) | Cell::Phrase { shown: text, .. } => serializer.serialize_str(text),
-            Cell::Number(number) | Cell::Sparse(number) => {
-                JsonNumber(*number).serialize(serializer)
-            }
+            Cell::Number(value) | Cell::Sparse(value) => number(*value).serialize(serializer),
             Cell::Interval(low, high) => {
-                serializer.collect_map([("low", JsonNumber(*low)), ("high", JsonNumber(*high))])
+                serializer.collect_map([("low", number(*low)), ("high", number(*high))])
             }
-            Cell::BeyondTimeout => serializer.serialize_str(BEYOND_TIMEOUT),
             Cell::Unknown => serializer.serialize_none(),
             Cell::Doubted(cell, _) => cell.serialize(serializer),
-            Cell::System(..) | Cell::Of(..) | Cell::Marked(_) | Cell::PartlyMarked { .. } => {
-                serializer.serialize_str(&self.shown())
-            }
+            text => serializer.serialize_str(&text.shown()),
         }
     }
 }
 
-struct JsonNumber(Number);
-
-impl Serialize for JsonNumber {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        /// Whole numbers below 2^53 are exact in floating point, and in every JSON parser.
-        const EXACT_INTEGER_LIMIT: f64 = 9_007_199_254_740_992.0;
-        match measured(self.0) {
-            None => serializer.serialize_none(),
-            // Write `12` instead of `12.0`.
-            Some(value) if value.fract() == 0.0 && value.abs() < EXACT_INTEGER_LIMIT => {
-                serializer.serialize_i64(value as i64)
-            }
-            Some(value) => serializer.serialize_f64(value),
+fn number(number: Number) -> Value {
+    /// Whole numbers below 2^53 are exact in floating point, and in every JSON parser.
+    const EXACT_INTEGER_LIMIT: f64 = 9_007_199_254_740_992.0;
+    match measured(number) {
+        None => Value::Null,
+        // Write `12` instead of `12.0`.
+        Some(value) if value.fract() == 0.0 && value.abs() < EXACT_INTEGER_LIMIT => {
+            Value::from(value as i64)
         }
+        Some(value) => Value::from(value),
     }
 }
 

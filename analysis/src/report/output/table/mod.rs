@@ -29,7 +29,7 @@ pub(crate) fn files(table: &Table) -> [(String, String); 3] {
     [
         (name("md"), shown.markdown_with_conditions()),
         (name("tex"), shown.latex()),
-        (name("csv"), table.with_aliases().csv()),
+        (name("csv"), table.csv()),
     ]
 }
 

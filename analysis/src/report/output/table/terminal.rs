@@ -144,31 +144,18 @@ impl Table {
 
     /// Lays the table out. In the first `label_columns` columns, short cells may be wrapped too.
     fn lines(&self, width: usize, label_columns: usize) -> Vec<String> {
-        let shown_columns: Vec<usize> = (0..self.columns.len())
-            .filter(|index| !self.columns[*index].page_only)
-            .collect();
+        let shown = self.clone().without_columns(|column, _| column.page_only);
         let mut table = comfy_table::Table::new();
         table
             .load_style(STYLE)
             .set_content_arrangement(ContentArrangement::Dynamic)
-            .set_header(
-                shown_columns
-                    .iter()
-                    .map(|index| self.columns[*index].title()),
-            );
-        for row in &self.rows {
+            .set_header(shown.columns.iter().map(Column::title));
+        for row in &shown.rows {
             // A line break in the text of an audit would look like another row.
-            table.add_row(
-                shown_columns
-                    .iter()
-                    .map(|index| one_line(&row[*index].shown())),
-            );
+            table.add_row(row.iter().map(|cell| one_line(&cell.shown())));
         }
-        let mut widths: Vec<usize> = shown_columns
-            .iter()
-            .map(|index| self.min_width(*index, label_columns))
-            .collect();
-        let needed: usize = widths.iter().map(|width| width + GAP).sum();
+        let mut widths = shown.min_widths(label_columns);
+        let needed = with_gaps(&widths);
         let fits = needed.saturating_sub(1) <= width;
         // comfy-table leaves the spare room unused if all columns are near their least width.
         let mut spare = width.saturating_sub(needed.saturating_sub(1));
@@ -182,20 +169,19 @@ impl Table {
         for (nth, column) in table.column_iter_mut().enumerate() {
             // The table's style adds another space between columns.
             column.set_padding((0, 1));
-            column.set_cell_alignment(match self.columns[shown_columns[nth]].kind {
+            column.set_cell_alignment(match shown.columns[nth].kind {
                 ColumnKind::Text => CellAlignment::Left,
                 ColumnKind::Number | ColumnKind::Interval => CellAlignment::Right,
             });
             // If the table is too wide, long words are broken, but numbers never are.
-            if !fits && self.columns[shown_columns[nth]].kind == ColumnKind::Text {
+            if !fits && shown.columns[nth].kind == ColumnKind::Text {
                 widths[nth] = widths[nth].min(MAX_UNBROKEN_WORD);
             }
             if let Ok(width) = u16::try_from(widths[nth] + 1) {
                 column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(width)));
             }
         }
-        let min_table_width: usize = widths.iter().map(|width| width + GAP).sum();
-        let width = width.max(min_table_width.saturating_sub(1));
+        let width = width.max(with_gaps(&widths).saturating_sub(1));
         table
             .set_width(u16::try_from(width).unwrap_or(u16::MAX))
             .lines()
@@ -205,9 +191,12 @@ impl Table {
 
     /// Returns the sum of the columns' least widths, with a gap after each.
     fn min_table_width(&self, label_columns: usize) -> usize {
-        (0..self.columns.len())
-            .map(|index| self.min_width(index, label_columns) + GAP)
-            .sum()
+        with_gaps(&self.min_widths(label_columns))
+    }
+
+    fn min_widths(&self, label_columns: usize) -> Vec<usize> {
+        let width = |index| self.min_width(index, label_columns);
+        (0..self.columns.len()).map(width).collect()
     }
 
     /// Returns the width at which no number is wrapped and no word is broken.
@@ -222,6 +211,10 @@ impl Table {
         let header = longest_word(&self.columns[index].title());
         cells.chain(header).max().unwrap_or(0)
     }
+}
+
+fn with_gaps(widths: &[usize]) -> usize {
+    widths.iter().map(|width| width + GAP).sum()
 }
 
 fn is_rule(line: &str) -> bool {

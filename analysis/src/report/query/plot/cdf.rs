@@ -157,12 +157,13 @@ fn json_points(input: &Distributions) -> Vec<JsonPoint<'_>> {
     let mut all = Vec::new();
     for curve in &input.curves {
         for &(ms, percent) in &curve.points {
-            all.push(JsonPoint::new(
-                &input.axes[1],
-                &curve.label,
-                ms,
-                Some(percent),
-            ));
+            all.push(JsonPoint {
+                panel: &input.axes[1],
+                series: &curve.label,
+                x: ms.into(),
+                y: Some(percent),
+                y_95: None,
+            });
         }
     }
     all

@@ -157,10 +157,7 @@ impl<'a> Lines<'a> {
 
     fn short_name(&self, row: Row) -> String {
         let mut non_default = self.other_dimensions.clone();
-        non_default.retain(|dimension| {
-            let level = dimension.levels[row].as_ref();
-            dimension.kind == DimensionKind::Load || level.is_some_and(|level| !level.is_default)
-        });
+        non_default.retain(|dimension| dimension.non_default(row).is_some());
         self.name(row, &non_default)
     }
 

@@ -54,23 +54,6 @@ pub(super) struct JsonPoint<'a> {
     pub(super) y_95: Option<(f64, f64)>,
 }
 
-impl<'a> JsonPoint<'a> {
-    pub(super) fn new(
-        panel: &'a str,
-        series: &'a str,
-        x: impl Into<Value>,
-        y: Option<f64>,
-    ) -> Self {
-        JsonPoint {
-            panel,
-            series,
-            x: x.into(),
-            y,
-            y_95: None,
-        }
-    }
-}
-
 const VIOLATION_WARNING: &str = "Warning: these results have a consistency violation.";
 
 const SHORT_REASON: &str = "may be distorted";

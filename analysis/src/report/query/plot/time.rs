@@ -243,13 +243,14 @@ fn json_points<'a>(input: &'a TimelinePlot, axes: &'a Axes) -> Vec<JsonPoint<'a>
             let mut points: Vec<_> = known.chain(timed_out).collect();
             points.sort_by(|(one_s, _), (other_s, _)| one_s.total_cmp(other_s));
             for (at_s, y) in points {
-                // Sums of tenths have rounding errors.
-                all.push(JsonPoint::new(
+                all.push(JsonPoint {
                     panel,
-                    &series.label,
-                    (at_s * 10.0).round() / 10.0,
+                    series: &series.label,
+                    // Sums of tenths have rounding errors.
+                    x: ((at_s * 10.0).round() / 10.0).into(),
                     y,
-                ));
+                    y_95: None,
+                });
             }
         }
     }

@@ -11,13 +11,13 @@ use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by};
+use crate::lists::{distinct, present};
 use crate::report::document::Text;
 use crate::report::query::dataset::{Annotations, Row};
 use crate::report::wording::cells::{invalid_reason_in_words, is_excluded};
-use crate::report::wording::context::Context;
+use crate::report::wording::context::{Context, runs_by_reason};
 use crate::report::wording::description::{Description, Scope};
-use crate::report::wording::phrases::{capitalized, pluralize};
+use crate::report::wording::phrases::capitalized;
 use crate::report::wording::{load, machine, searches, trials};
 
 /// A report's consistency verdict and warnings, which a standalone table or plot must repeat.
@@ -39,6 +39,7 @@ impl Results<'_> {
         let mut notes = Vec::new();
         let mut essentials = Vec::new();
         let mut precision = Vec::new();
+        let mut polls = present([load::reads_note(self.context, &groups)]);
         let trials_caption = if has_runs {
             notes.extend(invalid_note(&excluded));
             trials::in_caption(&groups)
@@ -49,18 +50,17 @@ impl Results<'_> {
                 .collect();
             let slos = distinct(all.iter().map(|search| search.slo())).join(", or ");
             essentials.push(format!("SLO: {slos}"));
+            polls.extend(load::search_note(self.context, &groups));
+            // A search has no share of reads whose description would name the polls.
+            if !polls.is_empty() {
+                essentials.push("polls come on top".to_owned());
+            }
             precision = searches::in_plot(&all);
             notes.extend(searches::notes(&all).into_iter().map(Text::plain));
             let estimates =
                 searches::estimates(&all).map(|count| format!(" {}.", capitalized(&count)));
             Text::plain(format!("{} SLO: {slos}.", estimates.unwrap_or_default()))
         };
-        let mut polls: Vec<String> = load::reads_note(self.context, &groups)
-            .into_iter()
-            .collect();
-        if !has_runs {
-            polls.extend(load::search_note(self.context, &groups));
-        }
         notes.extend(polls.iter().map(Text::plain));
         // A report has this warning at its top.
         if self.review.is_some() {
@@ -79,10 +79,6 @@ impl Results<'_> {
         } else {
             &included
         };
-        // A search has no share of reads whose description would name the polls.
-        if !has_runs && !polls.is_empty() {
-            essentials.push("polls come on top".to_owned());
-        }
         Annotations {
             essentials,
             precision,
@@ -159,11 +155,7 @@ fn operation(groups: &[&Group<'_>]) -> Op {
 /// Counts the invalid runs by their reason. The flags say which values leave them out.
 fn invalid_note(invalid: &[&Run]) -> Option<Text> {
     let flawed = invalid.iter().filter(|run| is_excluded(run));
-    let reasons = flawed.map(|run| invalid_reason_in_words(run));
-    let counts: Vec<String> = grouped_by(reasons, String::clone)
-        .iter()
-        .map(|same| format!("{} ({})", pluralize(same.len(), "run"), same[0]))
-        .collect();
+    let counts = runs_by_reason(flawed.map(|run| invalid_reason_in_words(run)));
     if counts.is_empty() {
         return None;
     }

@@ -58,21 +58,18 @@ impl Results<'_> {
     }
 
     fn setting(&self, key: Key) -> Dimension {
+        let kind = match key {
+            Key::Workload | Key::Of(Setting::System) => DimensionKind::Subject,
+            Key::Of(Setting::Clients | Setting::Rate) => DimensionKind::Load,
+            _ if key.is_derived() => DimensionKind::OfWorkload,
+            Key::Of(_) => DimensionKind::Plain,
+        };
+        let level = |entry: &Entry<'_>| entry.level(key, self.is_for_programs);
         Dimension {
-            name: key.name().to_owned(),
             key: key.column_key().to_owned(),
             header: key.header().to_owned(),
-            kind: match key {
-                Key::Workload | Key::Of(Setting::System) => DimensionKind::Subject,
-                Key::Of(Setting::Clients | Setting::Rate) => DimensionKind::Load,
-                _ if key.is_derived() => DimensionKind::OfWorkload,
-                Key::Of(_) => DimensionKind::Plain,
-            },
-            is_outcome: false,
             setting: key.setting(),
-            levels: (self.entries.iter())
-                .map(|entry| entry.level(key, self.is_for_programs))
-                .collect(),
+            ..self.property(key.name(), kind, level)
         }
     }
 

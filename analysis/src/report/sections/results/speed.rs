@@ -22,11 +22,13 @@ const CAPTION: &str = "Successful operations per second, pooled over trials.";
 const CEILING_CAPTION: &str = " *Of ceiling*: throughput relative to Telegraft's server \
 without consensus, under the same load. Open loops have a given rate, and so no ceiling.";
 
-const COLUMNS: [Column; 11] = [
+const COLUMNS: [Column; 12] = [
     Column::text("workload", "workload"),
     Column::text("op", "op"),
     Column::text("system", "system"),
-    Column::number("typical_per_s", "throughput", "ops/s").with_alias("pooled_per_s"),
+    // Programs and write-ups find the throughput under both keys.
+    Column::number("pooled_per_s", "throughput", "ops/s").data_only(),
+    Column::number("typical_per_s", "throughput", "ops/s"),
     Column::confidence_interval("typical_95_per_s", "ops/s"),
     Column::interval("trials_per_s", "min–max", "ops/s").page_only(),
     Column::number("of_null", "of ceiling", ""),
@@ -54,6 +56,7 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
                 Cell::text(&group.config().workload),
                 Cell::text(op),
                 cells::system(group),
+                rate.clone(),
                 rate,
                 interval,
                 cells::range(&group.ok_per_s_by_trial(op)),

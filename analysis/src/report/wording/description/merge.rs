@@ -8,8 +8,7 @@ use std::collections::HashSet;
 
 use telegraft_formats::settings::Setting;
 
-use super::names::title_with_unit;
-use super::names::{Namer, NamingKey, SUBJECT};
+use super::names::{Namer, NamingKey, SUBJECT, title_with_unit};
 use super::statement::{Prominence, Property, Statement};
 use super::{Content, Extent, Item, Scope, sites};
 use crate::groups::group::Group;
@@ -91,7 +90,7 @@ impl Merger<'_> {
     fn truths(&self) -> Vec<Option<&str>> {
         // Nobody applies clients to an open loop, or a read mode to a workload without reads.
         let needs_no_limit = matches!(
-            self.setting(),
+            self.property.setting(),
             Some(Setting::Clients | Setting::Consistency)
         );
         let truths = self.statements.iter().map(|statement| match statement {
@@ -101,13 +100,6 @@ impl Merger<'_> {
         truths.collect()
     }
 
-    fn setting(&self) -> Option<Setting> {
-        match self.property {
-            Property::Key(key) => key.setting(),
-            _ => None,
-        }
-    }
-
     fn is_subject(&self) -> bool {
         SUBJECT.map(Property::Key).contains(&self.property)
     }
@@ -115,7 +107,11 @@ impl Merger<'_> {
     /// Restricts a general phrase if the output shows other values, or if a system lacks the
     /// setting.
     fn qualifier(&self, general: &Statement) -> &'static str {
-        let Some(setting) = self.setting().filter(|setting| *setting != Setting::Rate) else {
+        let Some(setting) = self
+            .property
+            .setting()
+            .filter(|setting| *setting != Setting::Rate)
+        else {
             return "";
         };
         let mut statements = self.statements.iter().flatten();
@@ -147,14 +143,14 @@ impl Merger<'_> {
         }
         let names = namer.names(members)?;
         let row = self.groups[members[0]].config();
-        let is_needed = self.setting().is_some_and(|setting| {
+        let is_needed = self.property.setting().is_some_and(|setting| {
             setting == Setting::Replicas || setting.differs_from_default(row)
         });
         if names.keys.len() > 1 && names.len() > MAX_NAMED && !is_needed {
             return None;
         }
         let follows_replicas = names.keys.contains(&Key::Of(Setting::Replicas));
-        let phrase = match self.setting() {
+        let phrase = match self.property.setting() {
             Some(Setting::Placement) if follows_replicas => sites::placed_in(row),
             _ => None,
         };

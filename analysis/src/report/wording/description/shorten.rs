@@ -17,8 +17,7 @@ impl Property {
     fn family(self) -> Property {
         let setting = match self {
             Property::Replay | Property::ThinkTime => Some(Setting::Rate),
-            Property::Key(key) => key.setting(),
-            _ => None,
+            _ => self.setting(),
         };
         match setting {
             Some(Setting::Clients | Setting::Rate) => Property::of(Setting::Rate),
@@ -46,13 +45,10 @@ impl Item {
     /// Whether the item has the system, or a condition that changes what a result means. The load
     /// and the size of the cluster are no such conditions.
     fn is_qualifier(&self) -> bool {
-        let is_condition = match self.property {
-            Property::Key(Key::Of(setting)) => {
-                let is_of_load = setting.is_load() || setting == Setting::Elections;
-                !is_of_load && !matches!(setting, Setting::Replicas | Setting::Variant)
-            }
-            _ => false,
-        };
+        let is_condition = self.property.setting().is_some_and(|setting| {
+            let is_of_load = setting.is_load() || setting == Setting::Elections;
+            !is_of_load && !matches!(setting, Setting::Replicas | Setting::Variant)
+        });
         self.is_essential() || (self.prominence == Prominence::Notable && is_condition)
     }
 

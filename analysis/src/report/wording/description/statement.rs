@@ -40,6 +40,13 @@ impl Property {
         Property::Key(Key::Of(setting))
     }
 
+    pub(super) fn setting(self) -> Option<Setting> {
+        match self {
+            Property::Key(key) => key.setting(),
+            _ => None,
+        }
+    }
+
     /// Returns all properties in the order of a description. The settings have that of their table.
     fn all() -> Vec<Property> {
         let mut all = Vec::new();

@@ -1,7 +1,7 @@
 //! Converts the columns of a table to LaTeX: alignment, headers and cells.
 
 use super::escape::escape;
-use super::width::width;
+use super::width::{widest_piece, width};
 use crate::number::Number;
 use crate::report::document::{Cell, Column, ColumnKind, Table, UNKNOWN};
 
@@ -26,12 +26,10 @@ pub(super) struct LatexColumn {
     pub(super) cells: Vec<String>,
     /// The visible text of the cells.
     pub(super) shown: Vec<String>,
-    /// The width of the widest cell, in points at 10 pt.
-    pub(super) content_width: f64,
+    /// The width of the widest cell, header line or unit, in points at 10 pt.
+    pub(super) width: f64,
     /// The width of the widest part that cannot be broken, in points at 10 pt.
     pub(super) widest_piece: f64,
-    /// The width of the unit, which is below the header and cannot be broken.
-    pub(super) unit_width: f64,
     /// Whether the column may wrap.
     pub(super) wraps: bool,
 }
@@ -120,9 +118,15 @@ impl LatexColumn {
             .map(|text| width(text))
             .fold(min_width, f64::max);
         let header = header_lines(&column.header, content_width);
+        // Neither the lines of the header nor the unit below them can be broken.
+        let header_width = header
+            .iter()
+            .map(|line| width(line))
+            .fold(width(column.unit), f64::max);
+        let pieces = shown.iter().map(|text| widest_piece(text));
         LatexColumn {
-            widest_piece: LatexColumn::widest_piece_of(&header, &shown).max(width(column.unit)),
-            unit_width: width(column.unit),
+            width: content_width.max(header_width),
+            widest_piece: pieces.fold(header_width, f64::max),
             wraps: column.kind == ColumnKind::Text
                 && align == Align::Left
                 && content_width > WRAP_WIDTH,
@@ -131,7 +135,6 @@ impl LatexColumn {
             header,
             cells,
             shown,
-            content_width,
         }
     }
 }

@@ -7,7 +7,7 @@
 use std::ops::Range;
 
 use super::columns::LatexColumn;
-use super::width::{widest_piece, width};
+use super::width::width;
 
 /// The widths for which a layout is computed, in points, with a font of 10 pt.
 const LINE_WIDTHS: [f64; 4] = [
@@ -99,19 +99,6 @@ impl Space {
     pub(super) fn may_be_rotated(self) -> bool {
         matches!(self, Space::WidePage | Space::Rotated)
     }
-
-    /// The line width of the next wider space, if there is one.
-    fn next_line_width(self) -> Option<f64> {
-        LINE_WIDTHS.get(self as usize + 1).copied()
-    }
-}
-
-/// The font that a table uses if the document's lines are wide enough.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct LargerFont {
-    /// In points.
-    pub(super) min_line_width: f64,
-    pub(super) size: &'static FontSize,
 }
 
 /// The layout of a table.
@@ -119,7 +106,8 @@ pub(super) struct LargerFont {
 pub(super) struct Layout {
     pub(super) space: Space,
     pub(super) size: &'static FontSize,
-    pub(super) larger: Option<LargerFont>,
+    /// A larger font, and the line width in points from which the table uses it.
+    pub(super) larger: Option<(&'static FontSize, f64)>,
     /// Whether the table must be scaled to fit.
     pub(super) scaled: bool,
     /// For each column that wraps, its share of the line width.
@@ -143,9 +131,13 @@ impl Layout {
             .skip_while(|space| *space != narrowest)
         {
             let line_width = space.line_width();
+            let max_cell_lines = match space {
+                Space::Rotated => f64::INFINITY,
+                _ => MAX_CELL_LINES,
+            };
             // Try without wrapping first: a name that is broken in every row reads worse than a
             // small one.
-            for max_lines in [1.0, max_cell_lines(space)] {
+            for max_lines in [1.0, max_cell_lines] {
                 let sizes = match narrowest {
                     // On a page that is known to be wide, a few wrapped cells read better than the
                     // smallest font.
@@ -160,10 +152,10 @@ impl Layout {
                     if wraps_too_much(columns, size, &widths, space) {
                         continue;
                     }
-                    let wraps = widths.iter().any(Option::is_some);
-                    let larger = match space.next_line_width() {
-                        Some(wider_line) if !wraps => larger_font(columns, size, wider_line),
-                        _ => None,
+                    let larger = if widths.iter().any(Option::is_some) {
+                        None
+                    } else {
+                        larger_font(columns, size, space)
                     };
                     return Layout {
                         space,
@@ -197,7 +189,7 @@ impl Layout {
             Space::Page => (LINE_WIDTHS[1], HEIGHT),
             Space::WidePage | Space::Rotated => (HEIGHT, LINE_WIDTHS[1]),
         };
-        let largest = self.larger.map_or(self.size, |larger| larger.size);
+        let largest = self.larger.map_or(self.size, |(larger, _)| larger);
         let notes_height = (notes_width * NOTE_SCALE / width).ceil() * NOTE_LINE_HEIGHT;
         let lines_per_float =
             ((height - FRAME_HEIGHT - notes_height) / largest.line_height).max(MIN_LINES_PER_FLOAT);
@@ -232,26 +224,15 @@ impl Layout {
     }
 }
 
-/// Returns the value of [`Layout::larger`] for a wider line; `None` if `size` stays the best.
-fn larger_font(columns: &[LatexColumn], size: &FontSize, line_width: f64) -> Option<LargerFont> {
-    let largest = SIZES
-        .iter()
-        .find(|candidate| fits(columns, candidate, line_width))?;
-    if largest == size {
-        return None;
-    }
-    Some(LargerFont {
-        min_line_width: line_width,
-        size: largest,
-    })
-}
-
-/// Returns the maximum number of lines in a cell.
-fn max_cell_lines(space: Space) -> f64 {
-    match space {
-        Space::Column | Space::Page | Space::WidePage => MAX_CELL_LINES,
-        Space::Rotated => f64::INFINITY,
-    }
+/// Returns the value of [`Layout::larger`]; `None` if `size` stays the best in the next wider space.
+fn larger_font(
+    columns: &[LatexColumn],
+    size: &FontSize,
+    space: Space,
+) -> Option<(&'static FontSize, f64)> {
+    let line_width = *LINE_WIDTHS.get(space as usize + 1)?;
+    let largest = SIZES.iter().find(|size| fits(columns, size, line_width))?;
+    (largest != size).then_some((largest, line_width))
 }
 
 /// Whether so many cells wrap that a wider space is better.
@@ -284,7 +265,7 @@ fn wrapped_widths(
     line_width: f64,
     max_lines: f64,
 ) -> Option<Vec<Option<f64>>> {
-    let natural_width = |column: &LatexColumn| column.width() * size.scale * SAFETY_FACTOR;
+    let natural_width = |column: &LatexColumn| column.width * size.scale * SAFETY_FACTOR;
     let gaps = 2.0 * size.gap * columns.len().saturating_sub(1) as f64;
     let available_width = line_width - gaps;
     let total: f64 = columns.iter().map(natural_width).sum();
@@ -295,35 +276,24 @@ fn wrapped_widths(
     // others.
     let mut wrapped: Vec<bool> = columns.iter().map(|column| column.wraps).collect();
     loop {
-        let mut wrapping_width = 0.0_f64;
-        let mut fixed_width = 0.0_f64;
-        let mut wrapping_count = 0_usize;
-        for (column, wraps) in columns.iter().zip(&wrapped) {
-            if *wraps {
-                wrapping_width += natural_width(column);
-                wrapping_count += 1;
-            } else {
-                fixed_width += natural_width(column);
-            }
-        }
-        let remaining = available_width - fixed_width;
-        if wrapping_count == 0 || remaining <= 0.0 {
+        let (wrapping, fixed): (Vec<usize>, Vec<usize>) =
+            (0..columns.len()).partition(|at| wrapped[*at]);
+        let width_of = |at: &usize| natural_width(&columns[*at]);
+        let wrapping_width: f64 = wrapping.iter().map(width_of).sum();
+        let remaining = available_width - fixed.iter().map(width_of).sum::<f64>();
+        if wrapping.is_empty() || remaining <= 0.0 {
             return None;
         }
-        let equal_share = remaining / wrapping_count as f64;
-        let fits_share = |(column, wrapped): (&LatexColumn, &bool)| {
-            *wrapped && natural_width(column) <= equal_share
-        };
-        if let Some(at) = columns.iter().zip(&wrapped).position(fits_share) {
-            wrapped[at] = false;
+        let equal_share = remaining / wrapping.len() as f64;
+        if let Some(at) = wrapping.iter().find(|at| width_of(at) <= equal_share) {
+            wrapped[*at] = false;
             continue;
         }
         // Divide the room by the amount of text, but no part of a text may stick out.
         let share = |column: &LatexColumn| {
             (remaining * natural_width(column) / wrapping_width).max(0.5 * equal_share)
         };
-        let wrapping = columns.iter().zip(&wrapped).filter(|(_, wraps)| **wraps);
-        let excess_factor = wrapping.map(|(column, _)| share(column)).sum::<f64>() / remaining;
+        let excess_factor = wrapping.iter().map(|at| share(&columns[*at])).sum::<f64>() / remaining;
         let mut widths = Vec::new();
         for (column, wraps) in columns.iter().zip(wrapped) {
             let width = share(column) / excess_factor;
@@ -352,19 +322,4 @@ fn lines(columns: &[LatexColumn], size: &FontSize, widths: &[Option<f64>]) -> Ve
         cells.fold(1.0, f64::max)
     };
     (0..rows).map(row_lines).collect()
-}
-
-impl LatexColumn {
-    /// The width of the widest cell, head or unit at 10 pt.
-    fn width(&self) -> f64 {
-        let header = self.header.iter().map(|line| width(line));
-        header.fold(self.content_width.max(self.unit_width), f64::max)
-    }
-
-    /// The width of the widest part of cells and head that cannot be broken, at 10 pt.
-    pub(super) fn widest_piece_of(header: &[String], shown: &[String]) -> f64 {
-        let pieces = shown.iter().map(|text| widest_piece(text));
-        let header = header.iter().map(|line| width(line));
-        pieces.chain(header).fold(0.0, f64::max)
-    }
 }

@@ -18,7 +18,7 @@ mod width;
 use std::fmt::Write as _;
 use std::ops::Range;
 
-use crate::lists::capitalized;
+use crate::lists::{capitalized, present};
 use crate::report::document::{Cell, Table, Text};
 use columns::{Align, LatexColumn};
 use layout::{FontSize, Layout, Space};
@@ -35,83 +35,65 @@ const MARGIN_NOTE: &str = "±: 95 % CI.";
 /// The explanation of the mark if the notes have none.
 const MARK_NOTE: &str = "⚠ marks a failure or an invalid result; the report says why.";
 
-/// The LaTeX source of a table, and the space that it needs.
-struct Typeset {
-    space: Space,
-    source: String,
-}
-
 impl Table {
     /// Returns the table as one or several floats, with caption, notes and the label `tab:NAME`. A
     /// summary loses columns until it fits a column of the page.
     pub(crate) fn latex(&self) -> String {
-        let mut shorter = self
-            .shortened()
-            .into_iter()
-            .map(|table| table.typeset(Space::Column));
-        let fitting = shorter.find(|typeset| typeset.space == Space::Column);
-        let typeset = fitting.unwrap_or_else(|| self.typeset(Space::Column));
-        if typeset.space.may_be_rotated()
+        let shorter = self.shortened();
+        let mut writers = shorter.iter().map(|table| table.typeset(Space::Column));
+        let fitting = writers.find(|writer| writer.layout.space == Space::Column);
+        let writer = fitting.unwrap_or_else(|| self.typeset(Space::Column));
+        if writer.layout.space.may_be_rotated()
             && let Some(transposed) = self.transposed()
         {
-            return transposed.typeset(Space::Column).source;
+            return transposed.typeset(Space::Column).file();
         }
-        typeset.source
+        writer.file()
     }
 
     /// Like [`Table::latex`], but keeps all columns, and is never transposed.
     pub(crate) fn latex_as_arranged(&self) -> String {
-        let typeset = self.typeset(Space::Column);
-        if typeset.space.may_be_rotated() {
-            return self.stacked().typeset(Space::Column).source;
+        let writer = self.typeset(Space::Column);
+        if writer.layout.space.may_be_rotated() {
+            return self.stacked().typeset(Space::Column).file();
         }
-        typeset.source
+        writer.file()
     }
 
     /// Like [`Table::latex`], for the paper: with all columns that have a value, on a page with one
     /// column and small margins.
     pub(crate) fn latex_on_wide_page(&self) -> String {
         let shown = self.clone().without_blanks();
-        shown.map_or(String::new(), |table| table.typeset(Space::WidePage).source)
+        shown.map_or(String::new(), |table| table.typeset(Space::WidePage).file())
     }
 
     /// Typesets the table for the `narrowest` space, or a wider one if it does not fit.
-    fn typeset(&self, narrowest: Space) -> Typeset {
+    fn typeset(&self, narrowest: Space) -> TableWriter<'_> {
         let mut notes = self.latex_notes();
         let explanation = self.explanation();
         let texts = notes.iter().chain([&explanation]);
         let notes_width = texts.map(|text| width::width(&text.terminal())).sum();
-        let mut columns = self.latex_columns();
+        let columns = (0..self.columns.len()).map(|at| LatexColumn::new(self, at));
+        let mut columns: Vec<LatexColumn> = columns.collect();
         let mut layout = Layout::choose(&columns, notes_width, narrowest);
         if layout.space != Space::Column {
             let compact_columns = self.latex_columns_with_margins();
             let compact_layout = Layout::choose(&compact_columns, notes_width, narrowest);
             if compact_layout.space == Space::Column {
-                let has_margins = compact_columns.len() < columns.len();
-                columns = compact_columns;
-                layout = compact_layout;
-                if has_margins {
+                if compact_columns.len() < columns.len() {
                     notes.push(Text::plain(MARGIN_NOTE));
                 }
+                columns = compact_columns;
+                layout = compact_layout;
             }
         }
-        let writer = TableWriter {
+        TableWriter {
             table: self,
             explanation,
             notes,
-            columns: &columns,
-            layout: &layout,
-        };
-        Typeset {
-            space: layout.space,
-            source: writer.file(),
+            columns,
+            layout,
         }
-    }
-
-    fn latex_columns(&self) -> Vec<LatexColumn> {
-        (0..self.columns.len())
-            .map(|at| LatexColumn::new(self, at))
-            .collect()
     }
 
     /// Returns the columns with as many intervals as possible in the column of their numbers.
@@ -185,8 +167,8 @@ struct TableWriter<'a> {
     table: &'a Table,
     explanation: Text,
     notes: Vec<Text>,
-    columns: &'a [LatexColumn],
-    layout: &'a Layout,
+    columns: Vec<LatexColumn>,
+    layout: Layout,
 }
 
 impl TableWriter<'_> {
@@ -241,14 +223,13 @@ impl TableWriter<'_> {
     }
 
     fn packages(&self) -> String {
-        let mut packages = vec!["array", "booktabs"];
-        if self.layout.scaled {
-            packages.push("graphicx");
-        }
-        if self.layout.space.may_be_rotated() {
-            packages.push("rotating");
-        }
-        packages.push("siunitx");
+        let packages = present([
+            Some("array"),
+            Some("booktabs"),
+            self.layout.scaled.then_some("graphicx"),
+            self.layout.space.may_be_rotated().then_some("rotating"),
+            Some("siunitx"),
+        ]);
         format!(
             "% Needs \\usepackage{{{}}} (siunitx 3).\n",
             packages.join(",")
@@ -324,16 +305,11 @@ impl TableWriter<'_> {
             )
         };
         let size = font_commands(self.layout.size);
-        match self.layout.larger {
-            None => size + "\n",
-            Some(larger) => {
-                format!(
-                    "\\ifdim\\linewidth\\string<{}pt {size}\\else{}\\fi\n",
-                    larger.min_line_width,
-                    font_commands(larger.size)
-                )
-            }
-        }
+        let Some((larger, width)) = self.layout.larger else {
+            return size + "\n";
+        };
+        let larger = font_commands(larger);
+        format!("\\ifdim\\linewidth\\string<{width}pt {size}\\else{larger}\\fi\n")
     }
 
     fn preamble(&self) -> String {
