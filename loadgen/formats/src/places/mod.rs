@@ -48,6 +48,14 @@ pub struct Places {
     slow_disk: Option<(NodeId, Duration)>,
 }
 
+/// A replica without its id, for comparing placements.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct PlacedReplica {
+    site: &'static str,
+    is_leader: bool,
+    slow_sync_time: Option<Duration>,
+}
+
 /// Why the settings for sites or for a slow disk are invalid.
 #[derive(Debug, thiserror::Error)]
 pub enum PlaceError {
@@ -282,13 +290,15 @@ impl Places {
             && self.delayed_pairs() == other.delayed_pairs()
     }
 
-    /// Returns for each replica its site, whether it leads, and its slow disk's fsync latency.
-    fn sorted_replicas(&self) -> Vec<(&'static str, bool, Option<Duration>)> {
+    fn sorted_replicas(&self) -> Vec<PlacedReplica> {
         let mut replicas = Vec::new();
         for id in self.ids() {
             let slow_disk = self.slow_disk.filter(|(slow_id, _)| *slow_id == id);
-            let slow_sync_time = slow_disk.map(|(_, time)| time);
-            replicas.push((self.site(id), id == self.leader, slow_sync_time));
+            replicas.push(PlacedReplica {
+                site: self.site(id),
+                is_leader: id == self.leader,
+                slow_sync_time: slow_disk.map(|(_, time)| time),
+            });
         }
         replicas.sort_unstable();
         replicas
