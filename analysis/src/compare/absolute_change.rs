@@ -68,11 +68,6 @@ impl AbsoluteChange {
         self.rise().interval.and(self.rise.p())
     }
 
-    /// Whether the interval shows a change that matters.
-    pub(super) fn is_significant(&self) -> bool {
-        matches!(self.verdict(), Some(Verdict::Faster | Verdict::Slower))
-    }
-
     pub(super) fn adjusted_p(&self) -> Option<f64> {
         Some((self.p()? * self.tests).min(1.0))
     }

@@ -118,8 +118,8 @@ impl Comparison {
             }
         }
         for (index, stalls) in stalls.iter().enumerate() {
-            let is_worse = stalls.change.verdict() == Some(Verdict::Slower)
-                && stalls.stall_rate_increase().value > limit;
+            let is_worse =
+                stalls.verdict() == Verdict::Slower && stalls.stall_rate_increase().value > limit;
             if is_worse && speed_ratio < 1.0 {
                 ambiguous_rows += 1;
             } else if is_worse {

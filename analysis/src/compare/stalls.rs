@@ -9,7 +9,7 @@ use super::pairs::{Pair, PairKind, Selection};
 use super::rows::{Correction, in_ratio_order};
 use super::trial::{Trial, TrialValue};
 use crate::groups::pairing::SharedTrials;
-use crate::stats::Estimate;
+use crate::stats::{Estimate, Verdict};
 
 /// How many trials of a configuration stalled on each side. It exists only if at least one did.
 #[derive(Clone, Copy, Debug)]
@@ -83,6 +83,22 @@ impl Stalls {
             return None;
         }
         Some(stalls)
+    }
+
+    /// As for a ratio, a significant change is noise only if its whole interval is.
+    pub(super) fn verdict(&self) -> Verdict {
+        let Some(interval) = self.change.rise().interval else {
+            return Verdict::TooFewTrials;
+        };
+        if interval.high.max(-interval.low) <= self.change.threshold {
+            Verdict::WithinNoise
+        } else if interval.low > 0.0 {
+            Verdict::Slower
+        } else if interval.high < 0.0 {
+            Verdict::Faster
+        } else {
+            Verdict::NoDifferenceSeen
+        }
     }
 
     /// Returns the share of trials that stalled on the second side, minus that on the first.

@@ -546,6 +546,16 @@ fn a_significant_rise_in_stalls_is_a_regression() {
         "after stalls in 5 of 20 trials",
     );
 
+    // The rise is 0.25, and its interval reaches up to 0.46.
+    let dir = tempfile::tempdir().unwrap();
+    let before = directory(&dir, "before", &BEFORE, &no_stalls);
+    let after = directory(&dir, "after", &AFTER, &often);
+    for (noise, verdict) in [(0.3, "slower"), (0.5, "within-noise")] {
+        let json = compare::sides(&before, &after, noise).unwrap().json();
+        let json: serde_json::Value = serde_json::from_str(&json).unwrap();
+        assert_eq!(json["stalls"][0]["verdict"], verdict);
+    }
+
     let mut comparison = compared(&no_stalls, &often);
     assert!(
         comparison

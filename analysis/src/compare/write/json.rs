@@ -118,7 +118,7 @@ impl Comparison {
             "paired": change.is_paired,
             "p": change.p(),
             "p_adjusted": change.adjusted_p(),
-            "verdict": change.verdict().map(<&str>::from),
+            "verdict": <&str>::from(stalls.verdict()),
         })
     }
 }

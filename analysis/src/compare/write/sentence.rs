@@ -99,7 +99,7 @@ impl Comparison {
         let changed_stalls = self
             .stalls
             .iter()
-            .find(|stalls| stalls.change.is_significant());
+            .find(|stalls| matches!(stalls.verdict(), Verdict::Faster | Verdict::Slower));
         let mut text = match (first, one_sided_failure) {
             (Some(row), _) => self.full_finding(row),
             (None, Some(failure)) => format!(
