@@ -10,7 +10,7 @@ use telegraft_formats::workload::Fault;
 use crate::input::data::Source;
 use crate::input::read::Directory;
 use crate::input::run::Run;
-use crate::input::situations::Situation;
+use crate::input::situations::{Situation, SituationOutcome};
 use crate::input::system::has_system_file;
 use crate::lists::{distinct, grouped_by_fit};
 
@@ -41,11 +41,16 @@ pub(super) fn sort(directories: &mut [Directory]) {
     }
 }
 
-/// Ranks the results of one situation by the same rule. The lowest one counts.
+/// Ranks the results of one situation by the same rule. The lowest one counts. ⚠ A run that did not
+/// test the situation must not hide an earlier failure.
 pub(super) fn of_situation(situation: &Situation, sources: &[Source]) -> impl Ord + use<> {
+    let is_untested = !matches!(
+        situation.outcome,
+        SituationOutcome::Violated | SituationOutcome::Failed | SituationOutcome::Passed
+    );
     let is_draft = sources[situation.source].options.draft;
     let ended_at = situation.ended_at.clone();
-    (is_draft, Reverse(ended_at), situation.source)
+    (is_untested, is_draft, Reverse(ended_at), situation.source)
 }
 
 fn is_finished(directory: &Directory) -> bool {

@@ -240,7 +240,7 @@ fn edit_rows(path: &Path, from: &str, to: &str) {
 #[test]
 fn the_newest_result_of_a_situation_counts_in_any_order() {
     let dir = tempfile::tempdir().unwrap();
-    let mut paths = [(1, "failed"), (2, "passed")].map(|(day, outcome)| {
+    let mut paths = [(3, "skipped"), (1, "failed"), (2, "passed")].map(|(day, outcome)| {
         let path = dir.path().join(outcome);
         fs::create_dir(&path).unwrap();
         let file = json!({
@@ -253,7 +253,7 @@ fn the_newest_result_of_a_situation_counts_in_any_order() {
         fs::write(path.join("situations.json"), file.to_string()).unwrap();
         path
     });
-    assert_eq!(summary(&paths[..1]).consistent, None);
+    assert_eq!(summary(&paths[..2]).consistent, None);
     assert_eq!(summary(&paths).consistent, Some(true));
     paths.reverse();
     assert_eq!(summary(&paths).consistent, Some(true));
