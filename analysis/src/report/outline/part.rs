@@ -8,7 +8,7 @@ use crate::input::data::{Data, Source};
 use crate::input::system::{Subject, is_null_system};
 use crate::report::document::Document;
 use crate::report::paper::has_conclusion;
-use crate::report::sections::compose::compose;
+use crate::report::sections::compose::{compose, consistency_and_method};
 use crate::report::sections::results::sweep;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary::Summary;
@@ -119,14 +119,24 @@ impl Part {
 
     /// Returns the report in which the first directory decides whether the results are a sweep.
     pub(crate) fn report(&self) -> PartReport<'_> {
-        self.report_in(Context::new(&self.all_systems))
+        self.report_in(Context::new(&self.all_systems), compose)
     }
 
     pub(crate) fn experiment_report(&self) -> PartReport<'_> {
-        self.report_in(Context::of_experiment(&self.all_systems))
+        self.report_in(Context::of_experiment(&self.all_systems), compose)
     }
 
-    fn report_in<'p>(&'p self, all_systems: Context<'p>) -> PartReport<'p> {
+    /// Returns a report without results, for a part that has several experiments.
+    pub(crate) fn overview(&self) -> PartReport<'_> {
+        let context = Context::new(&self.all_systems);
+        self.report_in(context, |context, _| consistency_and_method(context))
+    }
+
+    fn report_in<'p>(
+        &'p self,
+        all_systems: Context<'p>,
+        compose: fn(&Context<'_>, &Summary) -> Document,
+    ) -> PartReport<'p> {
         let context = all_systems.part(self.shown());
         let summary = Summary::new(&context);
         PartReport {

@@ -15,7 +15,7 @@ use crate::report::outline::{Outline, PartReport};
 use crate::report::query::command::shell_word;
 use crate::report::quotable;
 use crate::report::sections::left_out::Hidden;
-use crate::report::sections::summary::{self, Summary};
+use crate::report::sections::summary;
 
 const MISSING_VERSIONS_SECTION: &str = "main.tex lacks the section \"Before and after\". Add \\input{generated/versions-answer} to it, and the \
     same for versions-figure and versions-table.";
@@ -79,10 +79,11 @@ pub(super) fn on_other_systems(results: &Results<'_>) -> Vec<String> {
     if results.all_systems.data.of_others().next().is_none() {
         return Vec::new();
     }
-    let overall = Summary::new(results.all_systems);
+    let overall = summary::verdict(results.all_systems);
+    let text = overall.headline.content();
     let main_verdict = summary::verdict(results.whole).headline.content();
-    let is_worse = overall.consistent == Some(false) && overall.verdict != main_verdict;
-    present([is_worse.then(|| format!("The verdict on all systems: {}", overall.verdict))])
+    let is_worse = overall.consistent == Some(false) && text != main_verdict;
+    present([is_worse.then(|| format!("The verdict on all systems: {text}"))])
 }
 
 pub(super) fn on_labels(ambiguous: &[String]) -> Vec<String> {

@@ -90,15 +90,21 @@ pub fn write_paper(
     data.check_readable()?;
     let union = experiments::union(&outline);
     let reports = outline.experiments.par_iter().map(Part::experiment_report);
-    let ((questions, union), reports): (_, Vec<_>) = rayon::join(
-        || (outline.questions.report(), union.as_ref().map(Part::report)),
-        || reports.collect(),
-    );
-    let presented = union.as_ref().or(reports.first()).unwrap_or(&questions);
-    let all_systems = Context::new(data);
     let main_system = data.of_system(&data.subject);
+    let of_parts = || {
+        rayon::join(
+            || outline.questions.report(),
+            || reports.collect::<Vec<_>>(),
+        )
+    };
+    let ((questions, reports), (union, all_systems, whole)) = rayon::join(of_parts, || {
+        let all_systems = Context::new(data);
+        let whole = main_system_context(&all_systems, &main_system);
+        (union.as_ref().map(Part::overview), all_systems, whole)
+    });
+    let presented = union.as_ref().or(reports.first()).unwrap_or(&questions);
     let results = Results {
-        whole: &main_system_context(&all_systems, &main_system),
+        whole: &whole,
         all_systems: &all_systems,
         questions: &questions,
         presented,

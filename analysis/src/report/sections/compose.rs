@@ -112,8 +112,12 @@ const NULL_SYSTEM: &str = "is Telegraft's HTTP server without consensus or a log
 /// Composes the whole report: the summary, a section for each question, and how all was measured.
 pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     let data = context.data;
-    let mut questions = vec![consistency_section(context)];
-    questions.extend(topics::sections(context));
+    let others = [consistency_section, method_section, threats_section];
+    let (mut questions, [consistency, method, threats]) = rayon::join(
+        || topics::sections(context),
+        || others.map(|section| section(context)),
+    );
+    questions.insert(0, consistency);
     let mut lead = lead::blocks(context, summary, &mut questions);
     let all_runs: Vec<&Run> = data.runs.iter().collect();
     lead.extend(lead::facts(
@@ -140,13 +144,32 @@ pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     for section in questions {
         document.section(section);
     }
-    document.section(method_section(context));
+    document.section(method);
+    document.section(threats);
+    document.section(reproduce::section(context));
+    for_readers(context, document)
+}
 
+/// Composes the sections that a paper takes from all its experiments together.
+pub(crate) fn consistency_and_method(context: &Context<'_>) -> Document {
+    let mut document = Document::new(title(context.data), Vec::new());
+    document.section(consistency_section(context));
+    document.section(method_section(context));
+    for_readers(context, document)
+}
+
+fn for_readers(context: &Context<'_>, mut document: Document) -> Document {
+    document.round_for_readers(&rounded_rates(context));
+    document.edit_tables(&|table| count_equal_faults(context, table));
+    document
+}
+
+fn threats_section(context: &Context<'_>) -> Section {
     let mut threats = Section::new("threats", "Threats to validity");
     threats.warnings(warnings::marked_sentences(context));
     threats.list(threats::threats(context));
     let mut missing = Section::new("missing", "What is missing");
-    let problems = data.problems.iter();
+    let problems = context.data.problems.iter();
     missing.warnings(
         problems
             .map(|problem| Text::warning(problem.to_string()))
@@ -158,12 +181,7 @@ pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     validity.appendix(runs::validity(context));
     validity.appendix(runs::runs(context));
     threats.section(validity);
-    document.section(threats);
-
-    document.section(reproduce::section(context));
-    document.round_for_readers(&rounded_rates(context));
-    document.edit_tables(&|table| count_equal_faults(context, table));
-    document
+    threats
 }
 
 /// Returns the section on consistency. Stress runs answer the question if there are any, and the

@@ -3,6 +3,8 @@
 
 use std::collections::HashSet;
 
+use rayon::prelude::*;
+
 use self::ColumnFilter::{AllBut, Only};
 use super::Summary;
 use super::facts::{Fact, facts, value_notes};
@@ -115,9 +117,8 @@ impl Layout {
             tables.retain(|table| !table.is_empty());
         } else {
             let all_headlines = topics::headlines(context);
-            for headline in &all_headlines {
-                tables.extend(tables_on(headline.question, context.subject_only()));
-            }
+            let questions = all_headlines.par_iter().map(|headline| headline.question);
+            tables.par_extend(questions.flat_map(|one| tables_on(one, context.subject_only())));
             if topics::are_replicas_a_setting(context) {
                 tables.retain(|table| table.id() != Some(TableId::ReplicaCosts));
             }
