@@ -66,7 +66,7 @@ pub enum AnalysisError {
     /// Two experiments would have the same files and macros.
     #[error(
         "the names {one:?} and {other:?} would give the same files and macros, which have only \
-         the first 40 letters and digits of a name, in one case: change one of them"
+         the first 40 letters and digits of a name, in Latin letters of one case: change one of them"
     )]
     SimilarNames {
         /// The earlier name.

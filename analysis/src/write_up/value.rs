@@ -16,6 +16,7 @@ use crate::lists::text_if;
 use crate::report::document::text::escape;
 use crate::report::document::{Cell, Table};
 use crate::report::quotable::Quotable;
+use crate::report::wording::precedence::Precedence;
 
 /// Follows a marked value. The mark of the reports would stop pdfLaTeX.
 const DAGGER: &str = "†";
@@ -80,7 +81,7 @@ impl<'r> Fits<'r> {
         if all.is_empty() {
             all.push(Fits::new(report, key)?);
         } else if all.iter().any(Fits::has_main_row) {
-            all.retain(Fits::has_main_row);
+            all.retain(|fits| !Precedence::Main.beats_elsewhere(fits.report.precedence));
         }
         Ok(all)
     }
@@ -94,12 +95,12 @@ impl<'r> Fits<'r> {
         let name = key.table;
         let table = table(&report.document, name)?;
         let columns = table.columns.iter().map(|column| &*column.key).zip(0..);
-        let item = format!("column of the table `{name}`");
+        let item = format!("column of the table `{name}` named");
         let column = find(&item, key.column, columns)?;
         let keys = RowKeys::new(table, report.precedence);
         let rows = keys.find(key.row);
         if rows.is_empty() {
-            let item = format!("row of the table `{name}`");
+            let item = format!("row of the table `{name}` named");
             return Err(unknown_name(&item, key.row, keys.keys));
         }
         Ok(Fits {

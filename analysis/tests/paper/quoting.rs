@@ -226,6 +226,30 @@ fn a_built_in_suite_keeps_only_the_names_of_its_main_configurations() {
 }
 
 #[test]
+fn no_built_in_suite_takes_a_name_from_another() {
+    let project = Project::new();
+    let [exam, places] = ["exam", "places"].map(|name| committed(name).display().to_string());
+    let line = format!("{exam} {places}");
+    let mut together = project.macros(&line);
+    let Some(Macro::Value(versions)) = together.remove("TelegraftVersion") else {
+        panic!("the paper names no version");
+    };
+    assert!(versions.starts_with("0.1.3") && versions.contains("; 0.1.6"));
+    for alone in [&exam, &places] {
+        for (name, value) in project.macros(alone) {
+            if let Some(now @ Macro::Value(_)) = together.get(&name) {
+                assert_eq!(*now, value, "{name}");
+            }
+        }
+    }
+    let key = "latency/one-sender/send/telegraft x3, sites world, client site virginia, \
+               placement virginia-ohio-ohio, leader site virginia/p50_ms";
+    assert!(project.quote(&exam, key).is_ok());
+    let error = project.quote(&line, key).unwrap_err();
+    assert!(error.contains("fits 2 values"), "{error}");
+}
+
+#[test]
 fn the_keys_of_the_readme_keep_their_values_beside_other_suites() {
     let project = Project::new();
     let paths = [committed("conditions"), committed("peers")];
@@ -384,13 +408,18 @@ fn the_file_of_a_finding_lists_a_macro_for_each_of_its_numbers() {
         ("sizes", "OneReplicaWriteHeavyThroughput", "8,250"),
         ("sizes", "FiveReplicasWriteHeavyThroughput", "1,650"),
         ("sizes", "ReplicasFiveInsteadOfOneThroughputRatio", "0.200"),
-        ("sizes", "ReplicasFiveInsteadOfOneThroughputChange", "−80"),
+        (
+            "sizes",
+            "ReplicasFiveInsteadOfOneThroughputChange",
+            "−80.02",
+        ),
         ("crash", "ThreeReplicasFailingOutage", "150"),
     ] {
         let listed = listed(experiment);
         let found = listed.iter().find(|(name, _)| name.ends_with(ending));
         assert_eq!(found.map(|(_, shown)| &**shown), Some(shown), "{listed:?}");
     }
+    assert!(files["sizes/finding.tex"].contains("$-$80.02"));
     let rates = listed("search");
     let (name, rate) = &rates[0];
     assert!(name.ends_with("HighestRate"), "{rates:?}");

@@ -2,6 +2,8 @@
 //!
 //! ⚠ Authors keep their `main.tex`, so each macro that the last release's template reads must stay.
 
+use std::collections::BTreeSet;
+
 use telegraft_formats::settings::Setting;
 
 use super::conclusions;
@@ -10,7 +12,7 @@ use super::questions::{PaperSection, is_on_actors, is_on_replicas};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::system::Subject;
-use crate::lists::capitalized;
+use crate::lists::{capitalized, join_non_empty};
 use crate::report::output::table::latex::escape::escape;
 use crate::report::sections::results::{actors, places};
 use crate::report::sections::sweep_figures;
@@ -30,13 +32,17 @@ fn switches<const N: usize>(conditions: [(&str, bool); N]) -> String {
     set.map(|(name, _)| switch(name)).collect()
 }
 
-/// Names the main system, whose results are `whole`, and the version of Telegraft.
+/// Names the main system, whose results are `whole`, and each version of Telegraft that measured them.
 pub(super) fn subject(whole: &Context<'_>) -> String {
-    let environment = whole.data.environments().next();
-    let version = environment.map_or("unknown".to_owned(), |environment| {
+    let builds = whole.data.environments().map(|environment| {
         let revision = environment.git_revision.as_deref().unwrap_or("unknown");
         format!("{}, revision {revision:.12}", environment.version)
     });
+    let builds: BTreeSet<String> = builds.collect();
+    let version = match builds.len() {
+        0 => "unknown".to_owned(),
+        _ => join_non_empty(builds, "; "),
+    };
     let kind = match whole.data.subject {
         Subject::Telegraft => "IsTelegraft",
         Subject::Program(_) => "IsOwnProgram",

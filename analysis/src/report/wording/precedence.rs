@@ -17,7 +17,7 @@ pub(crate) enum Precedence {
     None,
     /// Against those of its own directory. A built-in suite's names omit the suite's own settings.
     WithinSuite,
-    /// Against all, except another main configuration.
+    /// Also against users' experiments, but not against another built-in suite.
     Main,
 }
 
@@ -30,6 +30,11 @@ impl Precedence {
             return Precedence::Main;
         }
         suite_directory(context, group).map_or(Precedence::None, |_| Precedence::WithinSuite)
+    }
+
+    /// Whether it takes a name from a configuration in another directory.
+    pub(crate) fn beats_elsewhere(self, other: Precedence) -> bool {
+        self == Precedence::Main && other == Precedence::None
     }
 
     pub(crate) fn of_results(context: &Context<'_>) -> Precedence {

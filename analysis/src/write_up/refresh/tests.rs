@@ -158,15 +158,15 @@ fn errors_name_the_line_and_the_known_names() {
         ),
         (
             "<!-- telegraft:value latency/chat/etcd/p99_ms --><!-- /telegraft -->",
-            "1: there is no row of the table `latency` `chat/etcd`; there are chat/null; chat/telegraft ×3",
+            "1: there is no row of the table `latency` named `chat/etcd`; there are chat/null; chat/telegraft ×3",
         ),
         (
             "<!-- telegraft:value latency/cha/p99_ms --><!-- /telegraft -->",
-            "1: there is no row of the table `latency` `cha`; there are chat/null; chat/telegraft ×3",
+            "1: there is no row of the table `latency` named `cha`; there are chat/null; chat/telegraft ×3",
         ),
         (
             "<!-- telegraft:value latency/chat/p98_ms --><!-- /telegraft -->",
-            "1: there is no column of the table `latency` `p98_ms`; \
+            "1: there is no column of the table `latency` named `p98_ms`; \
              there are workload; system; p99_ms; p99_95_ms; trials",
         ),
         (

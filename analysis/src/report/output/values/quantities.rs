@@ -1,5 +1,8 @@
 //! Chooses the values that get macros, and finds the reasons for their marks.
 
+use std::iter::zip;
+
+use rayon::prelude::*;
 use telegraft_formats::results::{Measurement, RunLine};
 use telegraft_formats::settings::Setting;
 
@@ -14,7 +17,7 @@ use crate::groups::pairing::{Difference, difference_despite_quorum};
 use crate::groups::search::{Capacity, SearchCaveat, capacities};
 use crate::input::run::{P50, P99};
 use crate::lists::{distinct, text_if};
-use crate::number::{Number, signed_percent};
+use crate::number::Number;
 use crate::report::document::{Cell, UNKNOWN, doubts};
 use crate::report::query::results::mark_reasons;
 use crate::report::sections::finding::Finding;
@@ -25,6 +28,7 @@ use crate::report::sections::results::{floor, replicas, settings, stress};
 use crate::report::sections::summary;
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
+use crate::report::wording::effects::change::{decimals_for, percent};
 use crate::report::wording::outages::mean_of;
 use crate::report::wording::phrases::main_op;
 
@@ -118,7 +122,7 @@ pub(super) fn blocks<'a>(context: &Context<'a>, findings: &[Finding]) -> Vec<Blo
         values,
     };
     let mut blocks: Vec<Block<'a>> = groups
-        .iter()
+        .par_iter()
         .map(|group| block(group, None, own_values(context, group)))
         .collect();
     let mut add = |group: &Group<'_>, values: Vec<Value>| {
@@ -140,9 +144,12 @@ pub(super) fn blocks<'a>(context: &Context<'a>, findings: &[Finding]) -> Vec<Blo
     for varied in context.swept().filter(|_| context.is_sweep()) {
         for curve in context.curves(varied) {
             let first = curve[0];
-            for later in &curve[1..] {
-                for metric in distinct([first.leading_metric()].into_iter().chain(COMPARED)) {
-                    add(first, step(context, varied.setting, [first, later], metric));
+            let metrics = distinct([first.leading_metric()].into_iter().chain(COMPARED));
+            for (&previous, &later) in zip(&curve, &curve[1..]) {
+                for base in distinct([first, previous]) {
+                    for &metric in &metrics {
+                        add(base, step(context, varied.setting, [base, later], metric));
+                    }
                 }
             }
         }
@@ -229,7 +236,10 @@ fn own_values(context: &Context<'_>, group: &Group<'_>) -> Vec<Value> {
         &share.unwrap_or(Cell::Unknown),
         &reasons(&sides, Metric::AchievedPerS),
     ));
-    values.extend([ops_per_fsync(group), new_leader_time(group)]);
+    values.push(ops_per_fsync(group));
+    if group.has_faults() {
+        values.push(new_leader_time(group));
+    }
     values
 }
 
@@ -324,9 +334,11 @@ impl Ratio {
 
     fn in_percent(&self) -> [Value; 2] {
         let ratio = self.difference.map(|difference| difference.ratio);
-        let change = ratio.map(|ratio| signed_percent(ratio.value));
+        let decimals = ratio.and_then(|ratio| decimals_for(ratio, percent));
+        let change = ratio.map(|ratio| percent(ratio.value, decimals));
         let interval = ratio.and_then(|ratio| ratio.interval);
-        let interval = interval.map(|ends| [ends.low, ends.high].map(signed_percent).join(" to "));
+        let ends = interval.map(|ends| [ends.low, ends.high].map(|end| percent(end, decimals)));
+        let interval = ends.map(|ends| ends.join(" to "));
         [("Change", change), ("ChangeInterval", interval)]
             .map(|(ending, text)| self.value(ending, text.map_or(Cell::Unknown, Cell::Text)))
     }

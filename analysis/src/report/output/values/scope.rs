@@ -69,10 +69,11 @@ impl<'s> Scope<'s> {
     /// Returns the values whose claim on a macro no other claim beats.
     fn unbeaten(&self, claims: &BTreeSet<(Precedence, ValueId)>) -> Vec<ValueId> {
         let &(highest, strongest) = claims.last().expect("a macro comes from a claim");
-        let directory = |id: ValueId| self.blocks[id.0].configuration.directory;
+        let configuration = |id: ValueId| &self.blocks[id.0].configuration;
         let unbeaten = claims.iter().filter(|(precedence, id)| {
-            *precedence == highest
-                || highest == Precedence::WithinSuite && directory(*id) != directory(strongest)
+            let other = configuration(*id);
+            let is_elsewhere = other.directory != configuration(strongest).directory;
+            *precedence == highest || is_elsewhere && !highest.beats_elsewhere(other.precedence)
         });
         let ids: BTreeSet<ValueId> = unbeaten.map(|(_, id)| *id).collect();
         ids.into_iter().collect()

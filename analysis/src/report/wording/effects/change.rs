@@ -136,18 +136,12 @@ impl MetricChange {
             let size = self.number(self.ratio.value, None) + unit;
             return [size, "too few trials for a CI".to_owned()];
         };
-        let ends = |decimals| [range.low, range.high].map(|end| self.number(end, decimals));
-        let are_distinct = |decimals: &Option<i32>| {
-            let size = self.number(self.ratio.value, *decimals);
-            // An end that is rounded to the estimate would hide one side of the CI.
-            ends(*decimals).iter().all(|end| *end != size)
-        };
-        let mut precisions = [None, Some(1), Some(2)].into_iter();
-        let decimals = precisions.find(are_distinct).flatten();
+        let decimals = decimals_for(self.ratio, |ratio, decimals| self.number(ratio, decimals));
         let interval = if decimals.is_none() && !self.is_factor() {
             range.as_changes()
         } else {
-            ends(decimals).join(" to ") + unit
+            let ends = [range.low, range.high].map(|end| self.number(end, decimals));
+            ends.join(" to ") + unit
         };
         let size = self.number(self.ratio.value, decimals) + unit;
         [size, format!("95 % CI {interval}")]
@@ -156,17 +150,37 @@ impl MetricChange {
     /// Writes a ratio as a factor or as a change in percent, with these decimals or the usual ones.
     fn number(&self, ratio: f64, decimals: Option<i32>) -> String {
         match decimals {
-            None if self.is_factor() => times(ratio),
-            None => signed_percent(ratio),
-            Some(decimals) if self.is_factor() => Number {
+            _ if !self.is_factor() => percent(ratio, decimals),
+            None => times(ratio),
+            Some(decimals) => Number {
                 value: ratio,
                 decimals,
             }
             .to_string(),
-            Some(decimals) => {
-                let value = (ratio - 1.0) * 100.0;
-                text_if(value > 0.0, "+") + &Number { value, decimals }.to_string()
-            }
         }
     }
+}
+
+/// Writes a ratio as a signed change in percent, with these decimals or the usual ones.
+pub(crate) fn percent(ratio: f64, decimals: Option<i32>) -> String {
+    let value = (ratio - 1.0) * 100.0;
+    match decimals {
+        None => signed_percent(ratio),
+        Some(decimals) => text_if(value > 0.0, "+") + &Number { value, decimals }.to_string(),
+    }
+}
+
+/// Returns the decimals that a narrow CI needs. An end that is rounded to the estimate would hide
+/// one side of the CI.
+pub(crate) fn decimals_for(
+    ratio: Estimate,
+    write: impl Fn(f64, Option<i32>) -> String,
+) -> Option<i32> {
+    let range = ratio.interval?;
+    let are_distinct = |decimals: &Option<i32>| {
+        let ends = [range.low, range.high].map(|end| write(end, *decimals));
+        !ends.contains(&write(ratio.value, *decimals))
+    };
+    let mut precisions = [None, Some(1), Some(2)].into_iter();
+    precisions.find(are_distinct).flatten()
 }
