@@ -200,8 +200,11 @@ async fn take<'a>(
             return;
         };
         let is_held = link.is_silent();
-        link.counters.lock().frames += u64::from(bytes > 0);
-        link.counters.lock().dropped_by_cuts += u64::from(is_held);
+        {
+            let mut counts = link.counters.lock();
+            counts.frames += u64::from(bytes > 0);
+            counts.dropped_by_cuts += u64::from(is_held);
+        }
         let piece = Piece {
             read: read.map(|_| input.split().freeze()),
             sent: Instant::now(),
