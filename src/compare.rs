@@ -38,7 +38,8 @@ Exit codes:
   2  invalid arguments
   4  --fail-on-regression found a regression
 
-docs/compare.md explains the columns, the tests, the JSON and build checks.";
+docs/compare.md explains the columns, the tests and build checks, and
+docs/json.md the JSON.";
 
 /// Compare results, and test the differences for significance.
 ///

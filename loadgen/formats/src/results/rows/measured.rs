@@ -1,5 +1,6 @@
 //! The measured columns of `runs.csv` that [`RunRow`](super::RunRow) has no fields for.
 //!
+//! ⚠ A count that each generator makes for itself needs an arm in `Measurement::combine`.
 //! A new column needs a variant here, an entry in `column.rs`, the code that derives it, and a
 //! line in `docs/files.md`.
 
