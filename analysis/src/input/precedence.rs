@@ -41,16 +41,23 @@ pub(super) fn sort(directories: &mut [Directory]) {
     }
 }
 
-/// Ranks the results of one situation by the same rule. The lowest one counts. ⚠ A run that did not
-/// test the situation must not hide an earlier failure.
-pub(super) fn of_situation(situation: &Situation, sources: &[Source]) -> impl Ord + use<> {
-    let is_untested = !matches!(
-        situation.outcome,
-        SituationOutcome::Violated | SituationOutcome::Failed | SituationOutcome::Passed
-    );
-    let is_draft = sources[situation.source].options.draft;
-    let ended_at = situation.ended_at.clone();
-    (is_untested, is_draft, Reverse(ended_at), situation.source)
+/// Whether one result of a situation counts instead of the `other`, by the same rule. ⚠ A run that
+/// did not test the situation hides no failure, and nothing hides a violation.
+pub(super) fn supersedes(one: &Situation, other: &Situation, sources: &[Source]) -> bool {
+    let rank = |situation: &Situation| {
+        let is_draft = sources[situation.source].options.draft;
+        let ended_at = situation.ended_at.clone();
+        (is_draft, Reverse(ended_at), situation.source)
+    };
+    let may_hide = match other.outcome {
+        SituationOutcome::Violated => false,
+        SituationOutcome::Failed => matches!(
+            one.outcome,
+            SituationOutcome::Violated | SituationOutcome::Failed | SituationOutcome::Passed
+        ),
+        _ => true,
+    };
+    one.name == other.name && may_hide && rank(one) < rank(other)
 }
 
 fn is_finished(directory: &Directory) -> bool {

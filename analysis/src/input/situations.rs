@@ -34,7 +34,7 @@ pub(crate) struct Situation {
     /// The name of the tested system; empty if the file cannot be read.
     #[serde(skip)]
     pub(crate) system: String,
-    /// When its file was last written. Versions before 0.2.0 did not record that.
+    /// When its run finished; `None` if it was interrupted, or of a version before 0.2.0.
     #[serde(skip)]
     pub(crate) ended_at: Option<String>,
     pub(crate) name: String,

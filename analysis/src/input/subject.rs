@@ -13,7 +13,6 @@ use crate::input::data::Data;
 use crate::input::definition::assign_variants;
 use crate::input::precedence;
 use crate::input::run::Run;
-use crate::input::situations::{Situation, SituationOutcome};
 use crate::input::stress::{Stress, StressOutcome};
 use crate::input::system::{Subject, has_system_file, is_null_system};
 use crate::lists::{distinct, grouped_by};
@@ -172,11 +171,9 @@ impl Data {
         let runs = self.runs.extract_if(.., is_repeated);
         dropped.extend(runs.map(|run| (run.source, "run")));
         let all_situations = self.situations.clone();
-        let rank = |situation: &Situation| precedence::of_situation(situation, &self.sources);
         let situations = self.situations.extract_if(.., |situation| {
-            let supersedes =
-                |other: &Situation| other.name == situation.name && rank(other) < rank(situation);
-            situation.outcome != SituationOutcome::Violated && all_situations.iter().any(supersedes)
+            let mut others = all_situations.iter();
+            others.any(|other| precedence::supersedes(other, situation, &self.sources))
         });
         dropped.extend(situations.map(|situation| (situation.source, "situation")));
         for alike in grouped_by(dropped, |kind| *kind) {

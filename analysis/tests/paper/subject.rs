@@ -240,7 +240,8 @@ fn edit_rows(path: &Path, from: &str, to: &str) {
 #[test]
 fn the_newest_result_of_a_situation_counts_in_any_order() {
     let dir = tempfile::tempdir().unwrap();
-    let mut paths = [(3, "skipped"), (1, "failed"), (2, "passed")].map(|(day, outcome)| {
+    let days = [(1, "failed"), (2, "passed"), (3, "not-reached")];
+    let [failed, passed, not_reached] = days.map(|(day, outcome)| {
         let path = dir.path().join(outcome);
         fs::create_dir(&path).unwrap();
         let file = json!({
@@ -253,10 +254,17 @@ fn the_newest_result_of_a_situation_counts_in_any_order() {
         fs::write(path.join("situations.json"), file.to_string()).unwrap();
         path
     });
-    assert_eq!(summary(&paths[..2]).consistent, None);
-    assert_eq!(summary(&paths).consistent, Some(true));
-    paths.reverse();
-    assert_eq!(summary(&paths).consistent, Some(true));
+    for (older, newer, consistent, has_failure) in [
+        (&failed, &passed, Some(true), false),
+        (&passed, &not_reached, None, false),
+        (&failed, &not_reached, None, true),
+    ] {
+        for paths in [[older, newer], [newer, older]] {
+            let found = summary(&paths.map(PathBuf::clone));
+            assert_eq!(found.consistent, consistent, "{paths:?}");
+            assert_eq!(found.verdict.contains("1 failed"), has_failure, "{paths:?}");
+        }
+    }
 }
 
 #[test]

@@ -51,7 +51,7 @@ pub(super) fn read(directory: &Path, problems: &mut Vec<Problem>) -> Vec<Situati
         }
         for mut situation in file.situations {
             situation.system.clone_from(&file.system);
-            situation.ended_at.clone_from(&file.ended_at);
+            situation.ended_at = file.ended_at.clone().filter(|_| !file.interrupted);
             situations.push(situation);
         }
     }
