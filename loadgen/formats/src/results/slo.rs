@@ -93,27 +93,20 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
         return vec![miss(NOTHING_SCHEDULED, text, "1".to_owned(), None)];
     }
     let latencies = [
-        measured.response_p50,
-        measured.response_p90,
-        measured.response_p95,
-        measured.response_p99,
-        measured.response_p999,
-        measured.response_max,
+        ("response_p50", measured.response_p50, slo.response_p50),
+        ("response_p90", measured.response_p90, slo.response_p90),
+        ("response_p95", measured.response_p95, slo.response_p95),
+        ("response_p99", measured.response_p99, slo.response_p99),
+        ("response_p999", measured.response_p999, slo.response_p999),
+        ("response_max", measured.response_max, slo.response_max),
     ];
     let mut misses = Vec::new();
-    for (latency, (what, bound)) in latencies.into_iter().zip(slo.responses()) {
-        let Some(bound) = bound else { continue };
-        let bound_us = bound.as_secs_f64() * 1e6;
-        let without_value = |why: &str| miss(what, why.to_owned(), latency_text(bound_us), None);
-        misses.push(match latency {
-            LatencyUs::Known(us) if Duration::from_micros(us) <= bound => continue,
-            LatencyUs::Known(us) => {
-                let (text, bound_text) = distinct_latency_texts(us as f64, bound_us);
-                miss(what, text, bound_text, ratio_to_bound(us as f64, bound_us))
-            }
-            LatencyUs::BeyondTimeout => without_value("beyond the time-out"),
-            LatencyUs::None => without_value("not measured"),
-        });
+    for (what, latency, bound) in latencies {
+        if let Some(bound) = bound
+            && let Some(excess) = latency_excess(latency, bound)
+        {
+            misses.push(miss(what, excess.measured, excess.bound, excess.factor));
+        }
     }
     let failed_fraction = measured.missed as f64 / measured.due as f64;
     if let Some(bound) = slo.failed
@@ -147,12 +140,38 @@ fn reaches(ok_per_s: f64, bound: f64) -> bool {
     ok_per_s >= bound
 }
 
-/// Returns two latencies as text. If both round to the same text, it shows all microseconds.
-fn distinct_latency_texts(one_us: f64, other_us: f64) -> (String, String) {
-    if latency_text(one_us) == latency_text(other_us) {
-        return (format!("{one_us} µs"), format!("{other_us} µs"));
+/// How a percentile misses its bound. The fields are those of [`Miss`].
+struct LatencyExcess {
+    measured: String,
+    bound: String,
+    factor: Option<f64>,
+}
+
+/// Returns `None` if the percentile was measured and is within the bound.
+fn latency_excess(latency: LatencyUs, bound: Duration) -> Option<LatencyExcess> {
+    let bound_us = bound.as_secs_f64() * 1e6;
+    let without_value = |reason: &str| LatencyExcess {
+        measured: reason.to_owned(),
+        bound: latency_text(bound_us),
+        factor: None,
+    };
+    let us = match latency {
+        LatencyUs::Known(us) if Duration::from_micros(us) <= bound => return None,
+        LatencyUs::Known(us) => us as f64,
+        LatencyUs::BeyondTimeout => return Some(without_value("beyond the time-out")),
+        LatencyUs::None => return Some(without_value("not measured")),
+    };
+    let mut excess = LatencyExcess {
+        measured: latency_text(us),
+        bound: latency_text(bound_us),
+        factor: ratio_to_bound(us, bound_us),
+    };
+    if excess.measured == excess.bound {
+        // Both round to the same text: show all microseconds.
+        excess.measured = format!("{us} µs");
+        excess.bound = format!("{bound_us} µs");
     }
-    (latency_text(one_us), latency_text(other_us))
+    Some(excess)
 }
 
 /// Returns a latency as text with three digits: `850 µs`, `31.2 ms`, `1.5 s`.

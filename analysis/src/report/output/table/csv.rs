@@ -139,7 +139,11 @@ fn field(cell: &Cell) -> String {
         Cell::Interval(low, high) => format!("{}–{}", decimal_digits(low), decimal_digits(high)),
         Cell::BeyondTimeout => BEYOND_TIMEOUT.to_owned(),
         Cell::Phrase { value, .. } => field(&value),
-        text => spreadsheet_text(&text.shown()),
+        Cell::Unknown => String::new(),
+        text @ (Cell::Text(_) | Cell::System(..) | Cell::PartlyMarked { .. }) => {
+            spreadsheet_text(&text.shown())
+        }
+        Cell::Marked(cell) | Cell::Doubted(cell, _) => field(&cell),
     }
 }
 

@@ -77,7 +77,13 @@ impl Serialize for Cell {
             }
             Cell::Unknown => serializer.serialize_none(),
             Cell::Doubted(cell, _) => cell.serialize(serializer),
-            text => serializer.serialize_str(&text.shown()),
+            Cell::Text(_)
+            | Cell::Phrase { .. }
+            | Cell::BeyondTimeout
+            | Cell::System(..)
+            | Cell::Of(..)
+            | Cell::Marked(_)
+            | Cell::PartlyMarked { .. } => serializer.serialize_str(&self.shown()),
         }
     }
 }

@@ -1,6 +1,5 @@
 //! The measured columns of `runs.csv` that [`RunRow`](super::RunRow) has no fields for.
 //!
-//! ⚠ A count that each generator makes for itself needs an arm in `Measurement::combine`.
 //! A new column needs a variant here, an entry in `column.rs`, the code that derives it, and a
 //! line in `docs/files.md`.
 
@@ -89,7 +88,29 @@ impl Measurement {
             | Measurement::AcknowledgedBytes
             | Measurement::AcknowledgedMessages
             | Measurement::DroppedMessages => one + other,
-            _ => one.max(other),
+            Measurement::MachineOthers
+            | Measurement::PausedMs
+            | Measurement::ListenOverflows
+            | Measurement::Overloaded
+            | Measurement::CpusExceeded
+            | Measurement::Leader
+            | Measurement::PreheatS
+            | Measurement::ClusterTurn
+            | Measurement::StatusUs
+            | Measurement::DelayedAck
+            | Measurement::FlushesPerOp
+            | Measurement::GapBeforeFaultMs
+            | Measurement::NewLeaderMs
+            | Measurement::TraceUsers
+            | Measurement::TraceRooms
+            | Measurement::Steadiness
+            | Measurement::LowFileLimit
+            | Measurement::ProgramHash
+            | Measurement::DiskWrittenBytes
+            | Measurement::DiskOthersBytes
+            | Measurement::DiskFlushes
+            | Measurement::FlushUs
+            | Measurement::FlushBeforeUs => one.max(other),
         }
     }
 

@@ -2,44 +2,82 @@
 
 use std::fmt::Write as _;
 
-use super::error::FieldError;
 use crate::csv_reader::truncated;
 use crate::workload::{Kind, Step, nearest};
 
 /// The columns in the order in which they are written.
 pub(super) const COLUMNS: [&str; 5] = ["offset", "user", "operation", "room", "size"];
 
-/// The name of a read with [`Step::latest`]. Every other operation has the name of its [`Kind`].
-const READ_LATEST: &str = "read-latest";
+/// An operation, as the column `operation` names it.
+#[derive(Clone, Copy)]
+pub(super) struct NamedOperation {
+    name: &'static str,
+    pub(super) kind: Kind,
+    /// See [`Step::latest`].
+    pub(super) latest: bool,
+}
 
-/// The values of the column `operation`.
-pub(super) const OPERATIONS: [&str; 6] =
-    ["send", "read", READ_LATEST, "inbox", "join", "create-room"];
+impl NamedOperation {
+    pub(super) const SEND: NamedOperation = NamedOperation::new("send", Kind::Send);
 
-pub(super) fn suggest_operation(text: &str) -> String {
-    match nearest(text, OPERATIONS) {
+    const fn new(name: &'static str, kind: Kind) -> NamedOperation {
+        NamedOperation {
+            name,
+            kind,
+            latest: false,
+        }
+    }
+}
+
+const OPERATIONS: [NamedOperation; 6] = [
+    NamedOperation::SEND,
+    NamedOperation::new("read", Kind::Read),
+    NamedOperation {
+        name: "read-latest",
+        kind: Kind::Read,
+        latest: true,
+    },
+    NamedOperation::new("inbox", Kind::Inbox),
+    NamedOperation::new("join", Kind::Join),
+    NamedOperation::new("create-room", Kind::CreateRoom),
+];
+
+/// A text that names no operation.
+#[derive(Debug, PartialEq, thiserror::Error)]
+#[error("{text:?} is not an operation{}: there are {}", suggestion(text), operation_names().join(", "))]
+pub(super) struct UnknownOperation {
+    text: String,
+}
+
+fn operation_names() -> [&'static str; 6] {
+    OPERATIONS.map(|operation| operation.name)
+}
+
+fn suggestion(text: &str) -> String {
+    match nearest(text, operation_names()) {
         Some(name) => format!(" (did you mean {name:?}?)"),
         None => String::new(),
     }
 }
 
-/// Reads the name of an operation, in any case. Returns its kind and [`Step::latest`].
-pub(super) fn operation(text: &str) -> Result<(Kind, bool), FieldError> {
+/// Reads the name of an operation, in any case.
+pub(super) fn operation(text: &str) -> Result<NamedOperation, UnknownOperation> {
     let text = text.trim();
-    let is_named = |kind: &Kind| kind.name().eq_ignore_ascii_case(text);
-    match Kind::ALL.into_iter().find(is_named) {
-        Some(kind) => Ok((kind, false)),
-        None if text.eq_ignore_ascii_case(READ_LATEST) => Ok((Kind::Read, true)),
-        None => Err(FieldError::UnknownOperation(truncated(text))),
-    }
+    let known = OPERATIONS
+        .iter()
+        .find(|operation| operation.name.eq_ignore_ascii_case(text));
+    known.copied().ok_or_else(|| UnknownOperation {
+        text: truncated(text),
+    })
 }
 
 /// Returns the name of a step's operation.
 pub(super) fn operation_name(step: &Step) -> &'static str {
-    match step.kind {
-        Kind::Read if step.latest => READ_LATEST,
-        kind => kind.name(),
-    }
+    let latest = step.kind == Kind::Read && step.latest;
+    let operation = OPERATIONS
+        .iter()
+        .find(|operation| operation.kind == step.kind && operation.latest == latest);
+    operation.expect("every kind has a name").name
 }
 
 /// Writes a time as seconds with six decimals, rounded down.

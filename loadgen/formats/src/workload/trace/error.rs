@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::columns::{OPERATIONS, suggest_operation};
+use super::columns::UnknownOperation;
 use super::layout::LayoutError;
 use super::other_format::OtherFormat;
 use super::time::TimeError;
@@ -91,8 +91,8 @@ pub(super) enum FieldError {
     Number(#[from] Cause),
     #[error(transparent)]
     Time(#[from] TimeError),
-    #[error("{0:?} is not an operation{hint}: there are {all}", hint = suggest_operation(.0), all = OPERATIONS.join(", "))]
-    UnknownOperation(String),
+    #[error(transparent)]
+    Operation(#[from] UnknownOperation),
     #[error("it is empty: sends, reads and joins need a room")]
     NoRoom,
     #[error("it has {0} bytes, and a name has at most {MAX_NAME_BYTES} (is a quote left open?)")]

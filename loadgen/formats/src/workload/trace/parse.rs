@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::io::Read;
 
+use super::columns::NamedOperation;
 use super::date_order::OrderSearch;
 use super::error::{FieldError, LineError, ParseError};
 use super::hashing::HashingReader;
@@ -117,7 +118,7 @@ impl ParsedRows {
             .users
             .number(user)
             .map_err(layout.error_in(Meaning::User))?;
-        let (kind, latest) = values.operation()?;
+        let NamedOperation { kind, latest, .. } = values.operation()?;
         let room = match (kind, values.name(Meaning::Room)) {
             (Kind::Inbox | Kind::CreateRoom, _) => Ok(NO_ROOM),
             (_, Some(room)) => self.rooms.number(room),

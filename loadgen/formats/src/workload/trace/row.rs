@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use telegraft_cluster::http::MAX_LIMIT;
 
+use super::columns::NamedOperation;
 use super::date_order::{OrderSearch, WrittenDate};
 use super::error::{FieldError, LineError};
 use super::layout::Layout;
@@ -132,13 +133,13 @@ impl<'a> RowValues<'a> {
         Ok(moment?)
     }
 
-    /// Returns the kind of the row's operation, and whether it reads the latest page. Without a
-    /// column for it, every row is a send.
-    pub(super) fn operation(&self) -> Result<(Kind, bool), LineError> {
+    /// Returns the row's operation. Without a column for it, every row is a send.
+    pub(super) fn operation(&self) -> Result<NamedOperation, LineError> {
         let Some(text) = self.text(Meaning::Operation) else {
-            return Ok((Kind::Send, false));
+            return Ok(NamedOperation::SEND);
         };
-        columns::operation(text).map_err(self.layout.error_in(Meaning::Operation))
+        let operation = columns::operation(text).map_err(FieldError::from);
+        operation.map_err(self.layout.error_in(Meaning::Operation))
     }
 
     /// Returns the bytes of a send, the largest number of messages in the response to a read or an
@@ -146,12 +147,27 @@ impl<'a> RowValues<'a> {
     /// else `send_bytes`.
     pub(super) fn size(&self, kind: Kind, send_bytes: u32) -> Result<u32, LineError> {
         let max_page = u32::try_from(MAX_LIMIT).expect("a page is small");
-        let (what, default, min, max) = match kind {
+        let SizeRule {
+            what,
+            default,
+            min,
+            max,
+        } = match kind {
             Kind::Send => {
                 let bytes = self.text(Meaning::Text).map_or(send_bytes, text_bytes);
-                ("bytes per send", bytes, 0, MAX_SEND_BYTES)
+                SizeRule {
+                    what: "bytes per send",
+                    default: bytes,
+                    min: 0,
+                    max: MAX_SEND_BYTES,
+                }
             }
-            Kind::Read | Kind::Inbox => ("messages per page", DEFAULT_PAGE, 1, max_page),
+            Kind::Read | Kind::Inbox => SizeRule {
+                what: "messages per page",
+                default: DEFAULT_PAGE,
+                min: 1,
+                max: max_page,
+            },
             Kind::Join | Kind::CreateRoom => return Ok(0),
         };
         let column = match self.layout.position(Meaning::Size) {
@@ -173,6 +189,15 @@ impl<'a> RowValues<'a> {
             })),
         }
     }
+}
+
+/// The default and the bounds of the column `size` for one kind of operation.
+struct SizeRule {
+    /// What the size measures, for error messages.
+    what: &'static str,
+    default: u32,
+    min: u32,
+    max: u32,
 }
 
 /// Returns the length of a message in UTF-8. It does not depend on how the file ends lines or pads
