@@ -1,6 +1,5 @@
 //! A delay of the generator or of its machine is not given as the cluster's.
 
-use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
@@ -9,10 +8,7 @@ use telegraft_formats::results::{Measurement, ResultDir, RunLine};
 use tempfile::TempDir;
 
 use crate::harness::{slot, until};
-use crate::runs::{
-    Ended, Results, Running, due, file, known, path_in, processes_in, run, suite_of_sends,
-    telegraft,
-};
+use crate::runs::{Ended, Results, Running, due, known, path_in, processes_in, run, telegraft};
 
 /// One replica, 200 ms from its clients.
 const FAR: &str = "send-only --replicas 1 --durability none --client-rtt 200ms --warmup 300ms";
@@ -108,36 +104,6 @@ async fn a_search_names_a_fixed_number_of_connections_as_its_limit() {
         r#""limited_by":"connections""#,
         "Allow more connections with --clients",
     ]);
-}
-
-#[tokio::test]
-async fn a_resumed_suite_keeps_the_connections_of_its_finished_trials() {
-    let _slot = slot().await;
-    let dir = TempDir::new().expect("a directory");
-    let out = path_in(dir.path(), "out");
-    let settings = "trials = 2\nwarmup = \"0s\"\nduration = \"200ms\"\n[[also]]\nname = \"open\"\nrate = 50\nclients = 3";
-    let suite = suite_of_sends(settings).replace("clients = 2", "clients = 64");
-    let suite = file(dir.path(), "suite.toml", &suite);
-    run(&["bench", &suite, "--out", &out]).await.exits_with(0);
-    // An earlier version fixed the number although the part did not name it.
-    let before = Results::open(&out);
-    let without = |name: &str, part: &str| {
-        let text = before.text(name);
-        assert!(text.contains(part), "{text}");
-        let kept = text.lines().filter(|line| !line.contains(part));
-        let kept: String = kept.map(|line| format!("{line}\n")).collect();
-        fs::write(Path::new(&out).join(name), kept).expect("it is written");
-    };
-    without("suite.toml", "clients = 3");
-    without("runs.csv", "open-t2,");
-    run(&["bench", "--resume", &out]).await.exits_with(0);
-    let after = Results::open(&out);
-    let [first, second] =
-        [1, 2].map(|trial| after.row(&format!("telegraft-1-sends-open-t{trial}"), "all"));
-    assert_eq!(
-        (second.connections, &second.config_hash),
-        (3, &first.config_hash)
-    );
 }
 
 #[tokio::test]

@@ -120,7 +120,7 @@ fn the_exam_prints_short_answers_whose_values_are_in_the_tables_of_the_page() {
     assert!(!text.contains("pooled"), "{text}");
     // The page quotes the table's estimate of the loss under CPU limits.
     let page = &draft.report().markdown;
-    let second = ". Under a limit of 0.1 CPU per replica, compared with 1 replica, throughput is";
+    let second = ". Compared with 1 replica under a limit of 0.1 CPU per replica, throughput is";
     assert_order(page, &[second]);
     let (limited, _) = page.split_once(" lower with 9 replicas (").unwrap();
     let (_, limited) = limited.rsplit_once(", and ").unwrap();
