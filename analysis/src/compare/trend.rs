@@ -104,6 +104,7 @@ fn revision(data: &Data) -> Option<String> {
 fn drop_measurements(data: &mut Data) {
     for run in &mut data.runs {
         run.latencies = BTreeMap::new();
+        run.all_latencies.take();
         run.cluster = None;
         run.timeline = None;
         run.stages = Vec::new();

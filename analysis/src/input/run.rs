@@ -7,6 +7,7 @@ mod steadiness;
 mod validity;
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use telegraft_formats::results::cause::{Cause, causes};
@@ -48,6 +49,8 @@ pub(crate) struct Run {
     pub(crate) rows: Vec<RunLine>,
     /// The latencies of each tag that could be read.
     pub(crate) latencies: BTreeMap<String, Latencies>,
+    /// Caches the response times of all operations. ⚠ Reset it when `latencies` or the operations change.
+    pub(crate) all_latencies: OnceLock<Option<Latencies>>,
     /// The totals of the replicas' per-second samples, if the replicas were scraped.
     pub(crate) cluster: Option<Cluster>,
     /// The operations to which a counter is related if it covers only some seconds.

@@ -5,6 +5,7 @@
 //! of the shards' percentiles would be wrong.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use telegraft_formats::results::{
     ArrivalModel, AuditResult, Latencies, LatencyUs, OrOther, Problem, Row as _, RunRow,
@@ -257,6 +258,7 @@ fn add_shards(runs: &[Run], shards: Shards, window_s: f64) -> Run {
     let timelines: Option<Vec<&Timeline>> = runs.iter().map(|run| run.timeline.as_ref()).collect();
     let mut run = Run {
         latencies,
+        all_latencies: OnceLock::new(),
         // All generators scraped the same cluster.
         cluster: runs.iter().find_map(|run| run.cluster.clone()),
         // The seconds of different generators do not begin together.

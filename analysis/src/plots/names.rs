@@ -25,7 +25,7 @@ pub(super) fn axis_width_for(names: &[String]) -> f64 {
 }
 
 /// Returns the width of a plot that has room for each of these names on one line.
-pub(crate) fn width_for(names: &[String]) -> f64 {
+fn width_for(names: &[String]) -> f64 {
     (axis_width_for(names) + MARGINS).ceil()
 }
 

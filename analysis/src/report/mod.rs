@@ -53,7 +53,7 @@ use document::{Document, TableId};
 use outline::{Entry, EntryKind, Outline};
 use output::values::Values;
 use output::{earlier, files, json, markdown, values};
-use own::OwnReport;
+use own::{OwnReport, OwnTerminal};
 use sections::finding;
 use wording::context::Context;
 
@@ -99,6 +99,7 @@ pub struct Draft {
     outline: Outline,
     /// One for each entry of the outline.
     own_reports: Vec<OwnReport>,
+    terminals: Vec<OwnTerminal>,
     /// The report on all, if there are several.
     combined: Option<(Summary, Document)>,
     report: Report,
@@ -116,7 +117,11 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
     let outline = Outline::read(arguments, percentiles)?;
     let contexts: Vec<Context<'_>> = outline.entries.par_iter().map(Entry::context).collect();
     let entries = || outline.entries.par_iter().zip(&contexts);
-    let own_reports = entries().map(|(entry, context)| OwnReport::new(entry, context));
+    let own_reports = entries().map(|(entry, context)| {
+        let report = OwnReport::new(entry, context);
+        let terminal = OwnTerminal::new(context, &report);
+        (report, terminal)
+    });
     let values = entries().map(|(entry, context)| {
         let has_prefix = contexts.len() > 1 && entry.kind != EntryKind::Questions;
         let findings = match entry.kind {
@@ -129,8 +134,8 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
             &findings,
         )
     });
-    let (own_reports, values): (Vec<OwnReport>, Vec<Values<'_>>) =
-        rayon::join(|| own_reports.collect(), || values.collect());
+    let ((own_reports, terminals), values): ((Vec<_>, Vec<_>), Vec<_>) =
+        rayon::join(|| own_reports.unzip(), || values.collect());
     let (combined, values) = if own_reports.len() == 1 {
         (None, values::file(&contexts[0], &values))
     } else {
@@ -142,17 +147,24 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
     let report = match &combined {
         None => Report {
             markdown: markdown::markdown(&own_reports[0].document),
-            terminal: own_reports[0].details.clone(),
+            terminal: terminals[0].details.clone(),
         },
         Some((summary, document)) => Report {
             markdown: markdown::markdown(document),
-            terminal: combined::terminal::details(&outline.whole, summary, document, &own_reports),
+            terminal: combined::terminal::details(
+                &outline.whole,
+                summary,
+                document,
+                &own_reports,
+                &terminals,
+            ),
         },
     };
     drop(contexts);
     Ok(Draft {
         outline,
         own_reports,
+        terminals,
         combined,
         report,
         values,
@@ -201,8 +213,8 @@ impl Draft {
     /// sequences for bold and colour. `end` has the last lines.
     pub fn styled_summary(&self, end: &str) -> String {
         match &self.own_reports[..] {
-            [only] => only.summary.styled(&only.layout, end),
-            several => combined::terminal::styled(self.summary(), several, end),
+            [only] => only.summary.styled(&self.terminals[0].layout, end),
+            several => combined::terminal::styled(self.summary(), several, &self.terminals, end),
         }
     }
 

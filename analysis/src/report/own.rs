@@ -19,10 +19,7 @@ pub(crate) struct OwnReport {
     pub(crate) is_search: bool,
     pub(crate) precedence: Precedence,
     pub(crate) summary: Summary,
-    pub(crate) layout: Layout,
     pub(crate) document: Document,
-    /// What `--details` prints.
-    pub(crate) details: String,
     /// Its result in short, for a list of experiments. There is at least one text.
     pub(crate) findings: Vec<String>,
 }
@@ -30,16 +27,13 @@ pub(crate) struct OwnReport {
 impl OwnReport {
     pub(crate) fn new(entry: &Entry, context: &Context<'_>) -> OwnReport {
         let summary = Summary::new(context);
-        let document = compose(context, &summary);
         OwnReport {
             name: entry.name.readable.clone(),
             is_search: context.data.has_search(),
             precedence: Precedence::of_results(context),
-            layout: Layout::new(context, &summary, &document),
-            details: terminal::terminal(context, &document),
+            document: compose(context, &summary),
             findings: short_findings(entry, context, &summary),
             summary,
-            document,
         }
     }
 
@@ -48,6 +42,23 @@ impl OwnReport {
         match &self.document.headline {
             Some(headline) => format!("{}: {headline}", self.name),
             None => self.name.clone(),
+        }
+    }
+}
+
+/// What only a terminal shows of an [`OwnReport`].
+#[derive(Debug)]
+pub(crate) struct OwnTerminal {
+    pub(crate) layout: Layout,
+    /// What `--details` prints.
+    pub(crate) details: String,
+}
+
+impl OwnTerminal {
+    pub(crate) fn new(context: &Context<'_>, report: &OwnReport) -> OwnTerminal {
+        OwnTerminal {
+            layout: Layout::new(context, &report.summary, &report.document),
+            details: terminal::terminal(context, &report.document),
         }
     }
 }

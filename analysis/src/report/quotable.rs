@@ -3,13 +3,15 @@
 use std::iter::zip;
 use std::path::PathBuf;
 
+use rayon::prelude::*;
 use telegraft_formats::results::Percentile;
 
 use super::document::{Document, Table};
-use super::outline::EntryKind;
+use super::outline::{Entry, EntryKind, Outline};
+use super::own::OwnReport;
 use super::wording::context::{Context, MAIN_CLUSTER_SIZE};
 use super::wording::precedence::Precedence;
-use super::{Arguments, draft};
+use super::{Arguments, combined};
 use crate::AnalysisError;
 use crate::input::data::Data;
 use crate::lists::distinct;
@@ -47,15 +49,25 @@ impl Quotable {
         arguments: &Arguments,
         percentiles: &[Percentile],
     ) -> Result<Quotable, AnalysisError> {
-        let draft = draft(arguments, percentiles)?;
-        draft.outline.whole.check_readable()?;
+        let outline = Outline::read(arguments, percentiles)?;
+        outline.whole.check_readable()?;
+        let report_on = |entry: &Entry| {
+            let context = entry.context();
+            (OwnReport::new(entry, &context), main_names(&context))
+        };
+        let (reports, names): (Vec<_>, Vec<_>) = outline.entries.par_iter().map(report_on).unzip();
+        let combined = (reports.len() > 1).then(|| {
+            let whole = Context::new(&outline.whole);
+            let summary = combined::summary(&whole, &reports);
+            combined::document(&whole, &summary, &outline.entries, &reports)
+        });
         let mut entries = Vec::new();
-        for (entry, own) in zip(&draft.outline.entries, draft.own_reports) {
+        for (entry, (own, main_names)) in zip(&outline.entries, zip(reports, names)) {
             let data = &*entry.data;
             let mut quotable = Quotable {
                 name: (entry.kind != EntryKind::Questions).then(|| entry.name.id.clone()),
                 precedence: own.precedence,
-                main_names: main_names(&entry.context()),
+                main_names,
                 directories: paths(data, 0..data.sources.len()),
                 ..Quotable::new(own.document)
             };
@@ -73,8 +85,8 @@ impl Quotable {
             }
             entries.push(quotable);
         }
-        Ok(match draft.combined {
-            Some((_, document)) => Quotable {
+        Ok(match combined {
+            Some(document) => Quotable {
                 experiments: entries,
                 ..Quotable::new(document)
             },

@@ -125,6 +125,23 @@ fn an_experiment_has_the_same_numbers_alone_in_a_report_and_in_a_paper() {
 }
 
 #[test]
+fn the_joined_effects_name_the_metric_of_each_row() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path();
+    sizes(root, "a");
+    sizes(root, "b");
+    let out = root.join("out");
+    report(root, "before=a after=b").write(&out).unwrap();
+    let table = fs::read_to_string(out.join("tables/effects.md")).unwrap();
+    let rows: Vec<&str> = table.lines().filter(|line| line.contains('→')).collect();
+    assert_eq!(rows.len(), 2, "{table}");
+    assert!(
+        rows.iter().all(|row| row.contains("| throughput |")),
+        "{table}"
+    );
+}
+
+#[test]
 fn each_experiment_has_a_section_with_its_own_table_and_plot() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path();

@@ -93,6 +93,12 @@ const THROUGHPUT: &str = "ThreeReplicasWriteHeavyThroughput";
 
 const THROUGHPUT_KEY: &str = "summary/write-heavy/3/ops_per_s";
 
+const THREE_SIZES: [Edit; 3] = [
+    |row| set_size(row, 1),
+    |row| set_size(row, 3),
+    |row| set_size(row, 5),
+];
+
 #[test]
 fn each_name_keeps_its_value_or_gives_the_error_beside_any_experiments_in_any_order() {
     let project = Project::new();
@@ -226,6 +232,20 @@ fn a_built_in_suite_keeps_only_the_names_of_its_main_configurations() {
 }
 
 #[test]
+fn a_name_without_clients_does_not_choose_the_open_loop() {
+    let project = Project::new();
+    delays(project.root(), "delays");
+    clients(project.root(), "clients");
+    let macros = project.macros(&format!("delays clients {}", committed("exam").display()));
+    let Macro::Error(names) = &macros["ThreeReplicasSendOnlyAddedRttEightyMsThroughput"] else {
+        panic!("the name has one value");
+    };
+    // The exam's closed and open loop.
+    let values: Vec<Macro> = names.iter().map(|name| macros[name].clone()).collect();
+    assert_eq!(values, ["12.3", "1040"].map(number));
+}
+
+#[test]
 fn no_built_in_suite_takes_a_name_from_another() {
     let project = Project::new();
     let [exam, places] = ["exam", "places"].map(|name| committed(name).display().to_string());
@@ -316,12 +336,7 @@ fn the_advised_key_of_a_long_fault_schedule_has_no_checksum() {
 #[test]
 fn each_step_of_a_sweep_has_its_ratio_to_the_first() {
     let project = Project::new();
-    let edits: [Edit; 3] = [
-        |row| set_size(row, 1),
-        |row| set_size(row, 3),
-        |row| set_size(row, 5),
-    ];
-    results(project.root(), "sizes", &edits);
+    results(project.root(), "sizes", &THREE_SIZES);
     let macros = project.macros("sizes");
     for (size, ratio) in [("Three", "0.333"), ("Five", "0.200")] {
         let name = format!("OneReplicaWriteHeavyReplicas{size}InsteadOfOneThroughputRatio");
@@ -388,12 +403,7 @@ fn a_name_has_the_fault_or_the_directory_in_any_order() {
 #[test]
 fn the_file_of_a_finding_lists_a_macro_for_each_of_its_numbers() {
     let project = Project::new();
-    let edits: [Edit; 3] = [
-        |row| set_size(row, 1),
-        |row| set_size(row, 3),
-        |row| set_size(row, 5),
-    ];
-    results(project.root(), "sizes", &edits);
+    results(project.root(), "sizes", &THREE_SIZES);
     crash(project.root(), "crash", "failing");
     let search = data("search").display().to_string();
     let (files, _) = project.generate(&format!("sizes crash {search}"));

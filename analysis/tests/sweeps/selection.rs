@@ -220,7 +220,7 @@ fn a_slow_leader_and_a_slow_follower_are_both_given() {
 }
 
 #[test]
-fn the_system_that_was_named_first_is_the_baseline_and_the_files_keep_their_rows() {
+fn the_system_that_was_named_first_is_the_baseline_in_all_formats() {
     let dir = tempfile::tempdir().unwrap();
     let variants = vec![
         program("old", 1, 1_000),
@@ -256,12 +256,10 @@ fn the_system_that_was_named_first_is_the_baseline_and_the_files_keep_their_rows
     let json: Value = serde_json::from_str(&draft.json().unwrap()).unwrap();
     let rows = json["tables"]["effects"]["rows"].as_array().unwrap();
     let expected = [
-        ("new → old", rates[0] / rates[1]),
-        ("new → old", rates[2] / rates[3]),
-        ("1 → 4", rates[3] / rates[1]),
-        ("1 → 4", rates[2] / rates[0]),
         ("old → new", rates[1] / rates[0]),
         ("old → new", rates[3] / rates[2]),
+        ("1 → 4", rates[3] / rates[1]),
+        ("1 → 4", rates[2] / rates[0]),
     ];
     assert_eq!(rows.len(), expected.len(), "{rows:?}");
     for (row, (change, ratio)) in rows.iter().zip(expected) {
@@ -398,7 +396,7 @@ fn the_faults_that_cost_the_quorum_are_named_in_words() {
 }
 
 #[test]
-fn five_faults_share_one_chart_and_the_files_of_its_parts_remain() {
+fn five_faults_share_one_chart() {
     let dir = tempfile::tempdir().unwrap();
     let outages_ms = [110.0, 120.0, 130.0, 140.0, 150.0];
     let paths: Vec<PathBuf> = (50..)
@@ -414,11 +412,7 @@ fn five_faults_share_one_chart_and_the_files_of_its_parts_remain() {
         assert!(whole.contains(&bar), "{bar}: {whole}");
         assert!(whole.contains(&format!(">{at_ms}ms<")), "{whole}");
     }
-    let part = fs::read_to_string(out.join("plots/failover-fault-2.svg")).unwrap();
-    assert!(
-        part.contains("at 54ms") && !part.contains("at 50ms"),
-        "{part}"
-    );
+    assert!(!out.join("plots/failover-fault-2.svg").exists());
 }
 
 #[test]

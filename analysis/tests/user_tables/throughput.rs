@@ -432,7 +432,7 @@ fn throughput_by_nodes() -> PlotLayout {
 }
 
 #[test]
-fn a_legend_of_the_outcomes_only_gets_a_warning_where_they_share_a_line() {
+fn outcomes_that_share_a_line_take_one_name_of_the_legend() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = "start,nodes,latency_ms,status\n".to_owned();
     for (nodes, from_s) in [(1, 0), (3, 10)] {
@@ -446,18 +446,13 @@ fn a_legend_of_the_outcomes_only_gets_a_warning_where_they_share_a_line() {
         legend: legend.iter().map(|name| name.to_string()).collect(),
         ..throughput_by_nodes()
     };
-    for (legend, series, is_warned) in [(&["ok", "failed"][..], "", true), (&["all"], "all", false)]
-    {
-        let drawn = points(&query, layout(legend));
-        assert_eq!(drawn.len(), 2);
-        for point in drawn {
-            assert_eq!(point["series"], series);
-            assert_eq!(point["y"].as_f64().unwrap().round(), 95.0);
-        }
-        let warnings = query.plot(&layout(legend)).unwrap().messages.concat();
-        assert_eq!(warnings.contains("--legend is not used"), is_warned);
+    let drawn = points(&query, layout(&["all"]));
+    assert_eq!(drawn.len(), 2);
+    for point in drawn {
+        assert_eq!(point["series"], "all");
+        assert_eq!(point["y"].as_f64().unwrap().round(), 95.0);
     }
-    assert!(query.plot(&layout(&["a", "b", "c"])).is_err());
+    assert!(query.plot(&layout(&["ok", "failed"])).is_err());
 }
 
 #[test]

@@ -53,8 +53,14 @@ impl Run {
     /// is missing.
     pub(crate) fn responses(&self, op: &Op, suffix: &str) -> Option<Responses> {
         let row = self.row(op);
+        let find = || self.latencies_of(op, suffix);
+        let found = if op == ALL && suffix.is_empty() {
+            self.all_latencies.get_or_init(find).clone()
+        } else {
+            find()
+        };
         // An operation that never succeeded has no histogram.
-        let latencies = match self.latencies_of(op, suffix) {
+        let latencies = match found {
             Some(latencies) => latencies,
             None if row.is_some_and(|row| row.ok == 0) => Latencies::default(),
             None => return None,

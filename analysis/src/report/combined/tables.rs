@@ -6,6 +6,9 @@ use crate::report::document::{
     Cell, Column, EXPERIMENT_COLUMN, Role, Table, Text, set_up_sentence,
 };
 
+const LACKING_NOTE: &str =
+    "If a setting does not vary within an experiment, its rows have a dash for that setting.";
+
 /// Returns a table with the rows of all. It has the columns of all, and then one for the experiment.
 pub(super) fn joined(tables: &[Named<'_, &Table>]) -> Table {
     let first = tables[0].1;
@@ -36,22 +39,34 @@ pub(super) fn joined(tables: &[Named<'_, &Table>]) -> Table {
         );
     }
     joined.notes = by_experiment(notes, tables.len());
+    let lacks = |column: &Column| {
+        let mut all = tables.iter();
+        column.is_setting && all.any(|(_, table)| table.position(&column.key).is_none())
+    };
+    if columns.iter().any(lacks) {
+        joined.notes.push(Text::plain(LACKING_NOTE));
+    }
     joined
 }
 
-/// The columns that name a row in any table come first.
+/// The columns that name a row in any table come first. Readers see all of these, because the joined
+/// table lacks the titles that replaced some.
 fn columns(tables: &[Named<'_, &Table>]) -> Vec<Column> {
     let names = tables
         .iter()
-        .flat_map(|(_, table)| &table.columns[..table.name_columns()]);
+        .flat_map(|(_, table)| &table.columns[..table.name_columns()])
+        .map(|column| Column {
+            data_only: false,
+            ..column.clone()
+        });
     let values = tables
         .iter()
-        .flat_map(|(_, table)| &table.columns[table.name_columns()..]);
+        .flat_map(|(_, table)| table.columns[table.name_columns()..].to_vec());
     let mut columns: Vec<Column> = Vec::new();
     for column in names.chain(values) {
         match columns.iter_mut().find(|known| known.key == column.key) {
             Some(known) => known.labels = distinct([&known.labels[..], &column.labels].concat()),
-            None => columns.push(column.clone()),
+            None => columns.push(column),
         }
     }
     columns.push(Column::text(EXPERIMENT_COLUMN, "experiment").with_role(Role::Condition));
@@ -71,7 +86,6 @@ fn append(joined: &mut Table, name: &str, table: &Table) {
     let moved = |rows: &[usize]| rows.iter().map(|at| at + offset).collect::<Vec<_>>();
     joined.preferred_rows.extend(moved(&table.preferred_rows));
     joined.fixed_rate_rows.extend(moved(&table.fixed_rate_rows));
-    joined.data_only_rows.extend(moved(&table.data_only_rows));
     let shown = table.shown_by_row.iter().cloned();
     joined
         .shown_by_row

@@ -1,26 +1,33 @@
 //! Prints several experiments one by one.
 
+use std::iter::zip;
+
 use super::skipped_paths;
 use crate::input::data::Data;
 use crate::report::document::text::{one_line, wrap};
 use crate::report::document::{Document, MARK};
 use crate::report::output::summary::{heading, paragraphs, warnings};
-use crate::report::own::OwnReport;
+use crate::report::own::{OwnReport, OwnTerminal};
 use crate::report::sections::summary::Summary;
 
 /// Returns the verdict and the warnings, and then each experiment's finding, main table and facts.
-pub(in crate::report) fn styled(summary: &Summary, reports: &[OwnReport], end: &str) -> String {
+pub(in crate::report) fn styled(
+    summary: &Summary,
+    reports: &[OwnReport],
+    terminals: &[OwnTerminal],
+    end: &str,
+) -> String {
     let mut parts = vec![summary.styled_verdict() + &warnings(&summary.warnings)];
-    for report in reports {
+    for (report, terminal) in zip(reports, terminals) {
         let lines = report.findings.iter().flat_map(|finding| wrap(finding, ""));
         let findings: String = lines.map(|line| line + "\n").collect();
         parts.push(heading(&report.title()) + &findings);
         // The probes of a search are not its result.
         if !report.is_search {
-            let (table, _) = report.summary.main_table(&report.layout);
+            let (table, _) = report.summary.main_table(&terminal.layout);
             parts.push(table);
         }
-        parts.push(report.summary.styled_facts(&report.layout));
+        parts.push(report.summary.styled_facts(&terminal.layout));
     }
     parts.push(end.to_owned());
     paragraphs(&parts)
@@ -32,15 +39,16 @@ pub(in crate::report) fn details(
     summary: &Summary,
     document: &Document,
     reports: &[OwnReport],
+    terminals: &[OwnTerminal],
 ) -> String {
     let mut parts = vec![one_line(&document.title), one_line(&summary.verdict)];
     let skipped = skipped_paths(whole).map(|problem| one_line(&format!("- {MARK} {problem}")));
     parts.push(skipped.collect::<Vec<_>>().join("\n"));
-    for report in reports {
+    for (report, terminal) in zip(reports, terminals) {
         parts.push(format!(
             "Experiment {}\n{}",
             one_line(&report.name),
-            report.details
+            terminal.details
         ));
     }
     paragraphs(&parts)

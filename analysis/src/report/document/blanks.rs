@@ -94,10 +94,9 @@ pub(crate) fn explanations(
 }
 
 impl Figure {
-    /// Whether the plot has nothing for readers: it is superseded, or it has no data and its caption
-    /// reports no failure.
+    /// Whether the plot has nothing for readers: it has no data, and its caption reports no failure.
     pub(crate) fn is_blank(&self) -> bool {
-        self.is_superseded || (self.drawing.is_blank && !self.caption.is_marked())
+        self.drawing.is_blank && !self.caption.is_marked()
     }
 }
 

@@ -119,8 +119,6 @@ pub(crate) struct Figure {
     pub(crate) drawing: Drawing,
     /// The command that draws the same values, if there is one. Only pages print it.
     pub(crate) command: String,
-    /// Whether another figure has all of its values. Only its files and its label remain.
-    pub(crate) is_superseded: bool,
 }
 
 /// A picture from a result directory. Its content is not trusted.
@@ -153,7 +151,6 @@ impl Figure {
             svg: plot.svg,
             drawing: plot.drawing,
             command: String::new(),
-            is_superseded: false,
         }
     }
 

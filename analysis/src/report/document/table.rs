@@ -47,8 +47,6 @@ pub(crate) struct Table {
     /// The indexes of the rows with a fixed offered rate, whose interval says nothing about the
     /// system.
     pub(crate) fixed_rate_rows: Vec<usize>,
-    /// The indexes of the rows that [`Table::for_readers`] leaves out, in ascending order.
-    pub(crate) data_only_rows: Vec<usize>,
     /// The commands that show the same values, one on each line. Only pages print them.
     pub(crate) command: String,
 }
@@ -445,13 +443,9 @@ impl Table {
         self
     }
 
-    /// Returns the table without the rows and columns that only programs read, and with labels in
-    /// place of ids.
+    /// Returns the table without the columns that only programs read, and with labels in place of ids.
     pub(crate) fn for_readers(&self) -> Self {
         let mut table = self.clone().without_columns(|column, _| column.data_only);
-        for at in std::mem::take(&mut table.data_only_rows).into_iter().rev() {
-            table.rows.remove(at);
-        }
         let note = Text::parse(FEW_SAMPLES);
         for row in &mut table.rows {
             for (column, cell) in table.columns.iter().zip(row) {

@@ -204,7 +204,6 @@ mod tests {
             notes: Text::default(),
             drawing: plot.drawing,
             command: String::new(),
-            is_superseded: false,
         }]);
         Document {
             title: String::new(),

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::rc::Rc;
 
 use super::dataset::{Dataset, Dimension, DimensionKind, Row, as_argument};
-use super::plot::sweep::{BarNames, Plotter};
+use super::plot::sweep::Plotter;
 use super::selection::Selection;
 use super::{Filter, PlotLayout, Query, QueryError, TableLayout, command, table};
 use crate::plots::{Custom, Heading, MAX_LINES, WIDTH, sweep};
@@ -128,23 +128,11 @@ impl<'a> View<'a> {
         heading: &Heading,
     ) -> Result<Vec<Figure>, QueryError> {
         let plotter = Plotter::new(self.select()?, layout)?;
-        let parts = plotter.readable_parts(MAX_LINES, WIDTH, BarNames::OnOneLine);
+        let parts = plotter.readable_parts(MAX_LINES, WIDTH);
         let mut figures = Vec::new();
         for (nth, part) in parts.into_iter().enumerate() {
             let heading = cells::heading(numbered(&heading.name, nth), &heading.title);
             figures.push(self.with_filters(part.filters).figure(layout, heading)?);
-        }
-        if figures.len() > 1
-            && plotter
-                .readable_parts(MAX_LINES, WIDTH, BarNames::Wrapped)
-                .len()
-                == 1
-        {
-            // ⚠ Users' documents may refer to the files and the labels of the later parts.
-            for part in &mut figures {
-                part.is_superseded = true;
-            }
-            figures[0] = self.figure(layout, heading.clone())?;
         }
         Ok(figures)
     }

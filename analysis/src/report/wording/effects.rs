@@ -5,7 +5,6 @@
 
 pub(crate) mod change;
 
-use std::collections::HashSet;
 use std::iter::zip;
 
 use self::change::{MetricChange, Values};
@@ -220,13 +219,6 @@ impl Curve {
 }
 
 impl Comparison {
-    /// Returns the cells that name the row.
-    fn key(&self) -> ([&str; 3], [String; 2]) {
-        let curve = &self.curve;
-        let names = [&curve.setting, &curve.label, &curve.metric];
-        (names.map(String::as_str), self.labels())
-    }
-
     pub(crate) fn ends(&self) -> [&Point; 2] {
         [self.from, self.to].map(|at| &self.curve.points[at])
     }
@@ -321,24 +313,7 @@ fn by_setting_and_metric(all: &[Comparison]) -> Vec<Vec<&Comparison>> {
 
 /// Returns the table for pages and files.
 pub(crate) fn table(all: &[Comparison]) -> Table {
-    table_after(all, all)
-}
-
-/// Returns a table of the `shown` comparisons. CSV and JSON begin with the `fixed` ones, and add
-/// the other shown ones at the end.
-pub(crate) fn table_after(fixed: &[Comparison], shown: &[Comparison]) -> Table {
-    let [fixed_keys, shown_keys]: [HashSet<_>; 2] =
-        [fixed, shown].map(|rows| rows.iter().map(Comparison::key).collect());
-    let mut rows = by_setting_and_metric(fixed).concat();
-    let added = by_setting_and_metric(shown).into_iter().flatten();
-    rows.extend(added.filter(|row| !fixed_keys.contains(&row.key())));
-    let mut table = tabulate(&rows);
-    for (at, row) in rows.iter().enumerate() {
-        if !shown_keys.contains(&row.key()) {
-            table.data_only_rows.push(at);
-        }
-    }
-    table
+    tabulate(&by_setting_and_metric(all).concat())
 }
 
 /// Returns the table for a terminal. Of many comparisons, it has the lowest and the highest ratio.

@@ -44,7 +44,6 @@ fn document() -> Document {
         notes: Text::default(),
         drawing: Default::default(),
         command: String::new(),
-        is_superseded: false,
     }]);
     let mut threats = Section::new("threats", "Threats");
     threats.list(vec![Text::plain("It is small.")]);

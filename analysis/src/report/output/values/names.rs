@@ -40,7 +40,8 @@ pub(super) struct Name {
 impl Name {
     fn new(row: &RunLine, parts: impl IntoIterator<Item = (Aspect, String)>) -> Name {
         let mut name = Name::default();
-        for (aspect, words) in parts {
+        // An unset value has no words, so the name must fit the other values too.
+        for (aspect, words) in parts.into_iter().filter(|(_, words)| !words.is_empty()) {
             name.words += &spelled(&words);
             name.properties.push(property(aspect, row));
         }

@@ -347,9 +347,11 @@ impl PlotLayout {
 
 fn rename(option: &str, given: &[String], names: Vec<&mut String>) -> Result<(), QueryError> {
     if !given.is_empty() && given.len() != names.len() {
-        return Err(QueryError::Conflict(format!(
-            "{option} needs one name for each of {names:?}"
-        )));
+        let needed = match &names[..] {
+            [_] => "only one name for this plot".to_owned(),
+            _ => format!("one name for each of {names:?}"),
+        };
+        return Err(QueryError::Conflict(format!("{option} needs {needed}")));
     }
     for (name, new) in names.into_iter().zip(given) {
         name.clone_from(new);

@@ -29,19 +29,9 @@ const CLIPPED_INTERVAL_NOTE: &str = "faint error bar: extends beyond the axis";
 
 const SHARED_VALUE_NOTE: &str = "throughput and error rate cover all outcomes";
 
-const UNUSED_LEGEND_WARNING: &str = "⚠ --legend is not used, because it names a line for each outcome, \
-    but throughput and error rate cover all outcomes. Give one name for each line of this plot.";
-
 enum XAxis<'a> {
     Setting(&'a Dimension),
     Metric(MetricInfo),
-}
-
-/// How the names below groups of bars are laid out.
-#[derive(Clone, Copy)]
-pub(crate) enum BarNames {
-    OnOneLine,
-    Wrapped,
 }
 
 /// A position on the x axis.
@@ -135,11 +125,11 @@ impl Arrangement<'_> {
     }
 
     /// Returns the width at which each group of bars has its name.
-    fn min_width(&self, layout: BarNames) -> f64 {
-        match layout {
-            _ if !self.has_bars() => 0.0,
-            BarNames::OnOneLine => names::width_for(&self.position_names()),
-            BarNames::Wrapped => names::wrapped_width_for(&self.position_names()),
+    fn min_width(&self) -> f64 {
+        if self.has_bars() {
+            names::wrapped_width_for(&self.position_names())
+        } else {
+            0.0
         }
     }
 
@@ -212,23 +202,17 @@ impl<'a> Plotter<'a> {
         self.drop_side_experiments();
         let arranged = self.arrange(&self.selection);
         let width = self.layout.size.map_or(2.0 * WIDTH, |size| size.width);
-        let min_width = arranged.min_width(BarNames::Wrapped);
+        let min_width = arranged.min_width();
         if self.layout.size.is_some() && min_width > width {
             return Err(QueryError::Conflict(format!(
                 "the names on the x axis need a width of {} cm: widen --size, or leave it out",
                 whole_cm(min_width)
             )));
         }
-        require_single_part(&self.readable_parts(MAX_SERIES, width, BarNames::Wrapped))?;
+        require_single_part(&self.readable_parts(MAX_SERIES, width))?;
         let mut input = self.input(&arranged);
-        if self.legend_names_pooled_outcomes(input.series.len()) {
-            self.selection
-                .left_out
-                .push(UNUSED_LEGEND_WARNING.to_owned());
-        } else {
-            self.layout
-                .rename_series(input.series.iter_mut().map(|(name, _)| name))?;
-        }
+        self.layout
+            .rename_series(input.series.iter_mut().map(|(name, _)| name))?;
         self.layout
             .rename_y(input.quantities.iter_mut().map(|panel| &mut panel.axis))?;
         check_log_axes(&input, self.layout.log.unwrap_or_default())?;
@@ -259,12 +243,7 @@ impl<'a> Plotter<'a> {
     }
 
     /// Splits the selection into plots whose lines and names of bars stay within these limits.
-    pub(crate) fn readable_parts(
-        &self,
-        max_lines: usize,
-        width: f64,
-        names: BarNames,
-    ) -> Vec<Part> {
+    pub(crate) fn readable_parts(&self, max_lines: usize, width: f64) -> Vec<Part> {
         readable_parts(&self.selection, &|selection| {
             let arranged = self.arrange(selection);
             // Bars differ only in colour, and lines in their dashes too.
@@ -276,7 +255,7 @@ impl<'a> Plotter<'a> {
                 (max_lines + single_points.count()).min(MAX_SERIES)
             };
             match arranged.lines.cut(max_series) {
-                None if arranged.min_width(names) > width => {
+                None if arranged.min_width() > width => {
                     Cut::in_halves(arranged.lines.along?, &selection.rows)
                 }
                 cut => cut,
@@ -430,18 +409,6 @@ impl<'a> Plotter<'a> {
             own.flatten().copied().collect()
         };
         lines.rows.iter().map(own_curves).collect()
-    }
-
-    /// Whether `--legend` fits the lines that the plot would have if its outcomes were not pooled.
-    fn legend_names_pooled_outcomes(&self, line_count: usize) -> bool {
-        let name_count = self.layout.legend.len();
-        if !self.selection.pools_outcomes || name_count <= line_count {
-            return false;
-        }
-        let mut by_outcome = self.selection.clone();
-        by_outcome.rows.append(&mut by_outcome.undrawn_rows);
-        by_outcome.pools_outcomes = false;
-        self.arrange(&by_outcome).lines.rows.len() == name_count
     }
 
     /// Whether a value that all outcomes share is drawn under the name of one of them.

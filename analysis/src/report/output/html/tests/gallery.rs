@@ -29,7 +29,6 @@ fn figure(name: &str) -> Block {
         set_up: String::new(),
         drawing: Default::default(),
         command: String::new(),
-        is_superseded: false,
     })
 }
 
@@ -315,7 +314,6 @@ pub(super) fn small() -> Document {
         set_up: String::new(),
         drawing: Default::default(),
         command: String::new(),
-        is_superseded: false,
     }));
     shape.list(vec![Text::parse("one"), Text::plain("`two`")]);
     shape

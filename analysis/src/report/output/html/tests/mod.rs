@@ -164,7 +164,6 @@ fn text_from_files_is_escaped() {
         notes: Text::default(),
         drawing: Default::default(),
         command: String::new(),
-        is_superseded: false,
     }));
     section.blocks.push(Block::Picture(Picture {
         file: HOSTILE.to_owned(),

@@ -42,22 +42,6 @@ pub(super) fn setting_effects<'c>(context: &'c Context<'c>, setting: Setting) ->
             curve[..=first_named.unwrap_or(0)].rotate_right(1);
         }
     }
-    effects_along(context, setting, &curves)
-}
-
-/// Returns a group's directory, and the position of its system among those of that directory.
-fn named_at(context: &Context<'_>, group: &Group<'_>) -> (usize, usize) {
-    let systems = &context.source(group).systems;
-    let system = group.config().system.as_str();
-    let position = systems.iter().position(|name| name == system);
-    (group.directory(), position.unwrap_or(systems.len()))
-}
-
-fn effects_along<'c>(
-    context: &Context<'_>,
-    setting: Setting,
-    curves: &[Vec<&'c Group<'c>>],
-) -> Vec<Effect<'c>> {
     let judged = curves
         .iter()
         .flat_map(|curve| effect_metrics(curve, setting));
@@ -66,6 +50,14 @@ fn effects_along<'c>(
         .collect();
     effects::correct_verdicts(all.iter_mut().map(|effect| &mut effect.comparison));
     all
+}
+
+/// Returns a group's directory, and the position of its system among those of that directory.
+fn named_at(context: &Context<'_>, group: &Group<'_>) -> (usize, usize) {
+    let systems = &context.source(group).systems;
+    let system = group.config().system.as_str();
+    let position = systems.iter().position(|name| name == system);
+    (group.directory(), position.unwrap_or(systems.len()))
 }
 
 /// Whether the `points` have numbers for a setting.
@@ -221,8 +213,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let results = Results::new(context);
     let view = View::new(&results, command_paths(context));
     let mut commands = Vec::new();
-    let mut shown = Vec::new();
-    let mut in_files = Vec::new();
+    let mut comparisons = Vec::new();
     for setting in context.varied.iter().map(|varied| varied.setting) {
         let effects = setting_effects(context, setting);
         let baseline = |effect: &Effect<'_>| Results::spelled(effect.sides[0], setting);
@@ -231,15 +222,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             let relative = view.relative_to(setting.name(), &baseline(same_baseline[0]));
             commands.push(relative.metrics_command(metrics));
         }
-        shown.extend(effects.iter().map(|effect| effect.comparison.clone()));
-        // ⚠ Programs and write-ups refer to the rows whose baseline is the first of the curve.
-        let kept = match setting {
-            Setting::System => effects_along(context, setting, &context.curves_of(setting)),
-            _ => effects,
-        };
-        in_files.extend(kept.into_iter().map(|effect| effect.comparison));
+        comparisons.extend(effects.into_iter().map(|effect| effect.comparison));
     }
-    let mut table = effects::table_after(&in_files, &shown);
+    let mut table = effects::table(&comparisons);
     table.command = commands.join("\n");
     table
 }
