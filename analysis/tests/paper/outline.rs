@@ -136,9 +136,25 @@ fn the_joined_effects_name_the_metric_of_each_row() {
     let rows: Vec<&str> = table.lines().filter(|line| line.contains('→')).collect();
     assert_eq!(rows.len(), 2, "{table}");
     assert!(
+        table.lines().next().unwrap().contains("throughput"),
+        "{table}"
+    );
+    assert!(
         rows.iter().all(|row| row.contains("| throughput |")),
         "{table}"
     );
+}
+
+#[test]
+fn a_table_that_only_one_experiment_has_names_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path();
+    sizes(root, "a");
+    results(root, "b", &[|_| {}]);
+    let both = json(&report(root, "sizes=a single=b"));
+    let effects = both["tables"]["effects"]["rows"].as_array().unwrap();
+    let names: Vec<&Value> = effects.iter().map(|row| &row["experiment"]).collect();
+    assert_eq!(names, ["sizes"]);
 }
 
 #[test]

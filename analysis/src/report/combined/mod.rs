@@ -98,8 +98,8 @@ fn attributed(mut same: Vec<Named<'_, Text>>, all: usize) -> Text {
     let names = listed(same.iter().map(|(name, _)| name), "and");
     // A count in the text holds for each of them, and is not their sum.
     let names = match same.len() {
-        count if count == all => "Each experiment: ".to_owned(),
         1 => format!("{names}: "),
+        count if count == all => "Each experiment: ".to_owned(),
         _ => format!("Each of {names}: "),
     };
     let (_, text) = same.swap_remove(0);
@@ -208,7 +208,7 @@ impl Files {
         }
         section.edit_blocks(&|block| match block {
             Block::Table(table) | Block::FileOnlyTable(table)
-                if self.table_counts[&table.name] > 1 =>
+                if entry.kind != EntryKind::Questions || self.table_counts[&table.name] > 1 =>
             {
                 table.name = qualified(&table.name, &entry.name.id);
             }

@@ -12,26 +12,31 @@ const LACKING_NOTE: &str =
 /// Returns a table with the rows of all. It has the columns of all, and then one for the experiment.
 pub(super) fn joined(tables: &[Named<'_, &Table>]) -> Table {
     let first = tables[0].1;
-    if tables.len() == 1 {
-        return first.clone();
-    }
     let columns = columns(tables);
     let has_one_caption = tables
         .iter()
         .all(|(_, table)| table.caption == first.caption);
+    let has_one_title = tables
+        .iter()
+        .all(|(_, table)| table.own_title == first.own_title);
     let mut joined = Table::new(&first.name, Text::default(), &columns);
     joined.output = first.output;
     if has_one_caption {
         joined.caption = first.caption.clone();
     }
+    if has_one_title {
+        joined.own_title = first.own_title.clone();
+    }
     let mut notes = Vec::new();
     for &(name, table) in tables {
         append(&mut joined, name, table);
+        let title = table.own_title.as_ref().filter(|_| !has_one_title);
+        let title = title.map(|title| Text::plain(format!("{title}.")));
         let caption = (!has_one_caption).then(|| table.caption.clone());
         let set_up = set_up_sentence(&table.set_up).map(Text::plain);
         let conditions = (!table.conditions.is_empty())
             .then(|| Text::plain(format!("Conditions: {}.", table.conditions)));
-        let own = caption.into_iter().chain(table.notes.clone());
+        let own = title.into_iter().chain(caption).chain(table.notes.clone());
         let own = own.chain(set_up).chain(conditions);
         notes.extend(
             own.filter(|text| !text.content().is_empty())
@@ -49,8 +54,8 @@ pub(super) fn joined(tables: &[Named<'_, &Table>]) -> Table {
     joined
 }
 
-/// The columns that name a row in any table come first. Readers see all of these, because the joined
-/// table lacks the titles that replaced some.
+/// The columns that name a row in any table come first. Readers see all of these, because a column that
+/// is constant in one table may vary in the joined one.
 fn columns(tables: &[Named<'_, &Table>]) -> Vec<Column> {
     let names = tables
         .iter()

@@ -34,7 +34,7 @@ the first start to the last end, or over the longest shard if clock skew may exp
 const INCOMPLETE_CAPTION: &str =
     " Runs that lack a shard are marked ⚠ and excluded from the other tables.";
 
-const DIRECTORIES_CAPTION: &str = "The directories that this report covers.";
+const DIRECTORIES_CAPTION: &str = "The directories whose runs are reported together.";
 
 /// Returns the distinct values of a column in a run's rows.
 fn distinct_values<'a>(run: &'a Run, value: impl Fn(&'a RunRow) -> &'a str) -> String {
