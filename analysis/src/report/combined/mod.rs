@@ -252,8 +252,8 @@ impl Files {
 }
 
 const FILES: &str = "\
-`tables/` and `plots/` also have the other tables and plots of each experiment. If a table has rows of several experiments, \
-its last column names them. `telegraft report DIR` shows all of one experiment on a page.";
+`tables/` and `plots/` also have the other tables and plots of each experiment. The column `experiment` \
+names the experiment of a row. `telegraft report DIR` shows all of one experiment on a page.";
 
 fn is_facts(block: &Block) -> bool {
     matches!(block, Block::Facts(_))

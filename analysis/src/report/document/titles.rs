@@ -91,7 +91,7 @@ pub(crate) const EXPERIMENT_COLUMN: &str = "experiment";
 /// No table and no experiment has this in its name.
 const BEFORE_EXPERIMENT: &str = "--";
 
-/// Returns the name of one experiment's table or plot, if other experiments have one of that `name`.
+/// Returns the name of one experiment's table or plot.
 pub(crate) fn qualified(name: &str, experiment: &str) -> String {
     format!("{name}{BEFORE_EXPERIMENT}{experiment}")
 }
