@@ -23,6 +23,8 @@ pub(crate) struct Quotable {
     pub(crate) name: Option<String>,
     /// The highest of its configurations.
     pub(crate) precedence: Precedence,
+    /// That of its first directory on the command line.
+    pub(crate) position: usize,
     /// The workload and the system of each main configuration, as tables name them.
     main_names: Vec<[String; 2]>,
     /// As the user gave them.
@@ -37,6 +39,7 @@ impl Quotable {
             document,
             name: None,
             precedence: Precedence::None,
+            position: 0,
             main_names: Vec::new(),
             directories: Vec::new(),
             experiments: Vec::new(),
@@ -64,11 +67,13 @@ impl Quotable {
         let mut entries = Vec::new();
         for (entry, (own, main_names)) in zip(&outline.entries, zip(reports, names)) {
             let data = &*entry.data;
+            let directories: Vec<usize> = (0..data.sources.len()).collect();
             let mut quotable = Quotable {
                 name: (entry.kind != EntryKind::Questions).then(|| entry.name.id.clone()),
                 precedence: own.precedence,
+                position: data.first_position(&directories),
                 main_names,
-                directories: paths(data, 0..data.sources.len()),
+                directories: paths(data, directories),
                 ..Quotable::new(own.document)
             };
             // ⚠ The first directory decides the answers to the questions, but not what a key means.
@@ -79,6 +84,7 @@ impl Quotable {
                     let report = Quotable::read(&alone, percentiles)?;
                     quotable.experiments.push(Quotable {
                         name: None,
+                        position: experiment.position,
                         ..report
                     });
                 }

@@ -80,8 +80,12 @@ impl<'r> Fits<'r> {
         let mut all: Vec<Fits<'r>> = found.flatten().collect();
         if all.is_empty() {
             all.push(Fits::new(report, key)?);
-        } else if all.iter().any(Fits::has_main_row) {
-            all.retain(|fits| !Precedence::Main.beats_elsewhere(fits.report.precedence));
+        }
+        let main = all.iter().filter(|fits| fits.has_main_row());
+        if let Some(suite) = main.map(|fits| fits.report.position).min() {
+            all.retain(|Fits { report, .. }| {
+                report.position <= suite || !Precedence::Main.beats_later(report.precedence)
+            });
         }
         Ok(all)
     }

@@ -205,7 +205,7 @@ fn a_built_in_suite_keeps_only_the_names_of_its_main_configurations() {
     let project = Project::new();
     sizes(project.root(), "sizes");
     let exam = committed("exam").display().to_string();
-    let line = format!("sizes {exam}");
+    let line = format!("{exam} sizes");
     let together = project.macros(&line);
     let rate = project.quote(&line, THROUGHPUT_KEY).unwrap();
     assert_eq!(project.quote(&exam, THROUGHPUT_KEY).as_ref(), Ok(&rate));
@@ -222,13 +222,35 @@ fn a_built_in_suite_keeps_only_the_names_of_its_main_configurations() {
         let Macro::Error(names) = &together[&format!("{name}Throughput")] else {
             panic!("{name}");
         };
-        assert_eq!(together[&names[0]], number("8250"));
-        assert!(matches!(&names[1..], [own] if matches!(together[own], Macro::Value(_))));
+        assert_eq!(together[&names[1]], number("8250"));
+        assert!(matches!(&names[..], [own, _] if matches!(together[own], Macro::Value(_))));
     }
     for key in ["summary/write-heavy/1/ops_per_s", &tail("x1")] {
         let error = project.quote(&line, key).unwrap_err();
         assert!(error.contains("fits 2 values"), "{error}");
     }
+}
+
+#[test]
+fn a_built_in_suite_takes_no_name_from_an_earlier_experiment() {
+    let project = Project::new();
+    sizes(project.root(), "sizes");
+    let [exam, stress] = [committed("exam"), data("stress")].map(|path| path.display().to_string());
+    let rate = project.quote(&exam, THROUGHPUT_KEY).unwrap();
+    let line = format!("sizes {exam}");
+    let together = project.macros(&line);
+    let Macro::Error(names) = &together[THROUGHPUT] else {
+        panic!("{:?}", together[THROUGHPUT]);
+    };
+    let values: Vec<Macro> = names.iter().map(|name| together[name].clone()).collect();
+    assert_eq!(values, ["2750", &rate.replace(',', "")].map(number));
+    assert_eq!(
+        project.alternatives(&line, THROUGHPUT_KEY),
+        ["2,750", &rate]
+    );
+    // The stress run answers the questions together with the exam, which does not move the exam.
+    let error = project.quote(&format!("{stress} {line}"), THROUGHPUT_KEY);
+    assert!(error.unwrap_err().contains("fits 2 values"));
 }
 
 #[test]

@@ -1,8 +1,9 @@
 //! Decides who keeps a macro or a write-up key that fits several values.
 //!
 //! ⚠ Such a name is an error, unless it names a main configuration of a built-in suite. The manual and
-//! users' texts quote these by short names, which no added experiment may take away. The price is that
-//! adding such a suite takes these names from an experiment, so they must stay few.
+//! users' texts quote these by short names, which no experiment later in the command takes away. The
+//! suite takes none from an earlier experiment, because a text may quote that one by the same name.
+//! The price is that putting a suite first takes these names from an experiment, so they must stay few.
 
 use telegraft_formats::settings::Setting;
 
@@ -17,7 +18,7 @@ pub(crate) enum Precedence {
     None,
     /// Against those of its own directory. A built-in suite's names omit the suite's own settings.
     WithinSuite,
-    /// Also against users' experiments, but not against another built-in suite.
+    /// Also against users' later experiments, but not against another built-in suite.
     Main,
 }
 
@@ -32,8 +33,8 @@ impl Precedence {
         suite_directory(context, group).map_or(Precedence::None, |_| Precedence::WithinSuite)
     }
 
-    /// Whether it takes a name from a configuration in another directory.
-    pub(crate) fn beats_elsewhere(self, other: Precedence) -> bool {
+    /// Whether it takes a name from a configuration whose directory is later in the command.
+    pub(crate) fn beats_later(self, other: Precedence) -> bool {
         self == Precedence::Main && other == Precedence::None
     }
 

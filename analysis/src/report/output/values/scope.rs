@@ -1,5 +1,6 @@
 //! Finds the values that each macro fits.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use super::names::{Name, Varying};
@@ -72,8 +73,13 @@ impl<'s> Scope<'s> {
         let configuration = |id: ValueId| &self.blocks[id.0].configuration;
         let unbeaten = claims.iter().filter(|(precedence, id)| {
             let other = configuration(*id);
-            let is_elsewhere = other.directory != configuration(strongest).directory;
-            *precedence == highest || is_elsewhere && !highest.beats_elsewhere(other.precedence)
+            match other.directory.cmp(&configuration(strongest).directory) {
+                Ordering::Less => true,
+                Ordering::Equal => *precedence == highest,
+                Ordering::Greater => {
+                    *precedence == highest || !highest.beats_later(other.precedence)
+                }
+            }
         });
         let ids: BTreeSet<ValueId> = unbeaten.map(|(_, id)| *id).collect();
         ids.into_iter().collect()
