@@ -23,7 +23,7 @@ pub(crate) struct Quotable {
     pub(crate) name: Option<String>,
     /// The highest of its configurations.
     pub(crate) precedence: Precedence,
-    /// That of its first directory on the command line.
+    /// Where the command line has its main configurations, or else its first directory.
     pub(crate) position: usize,
     /// The workload and the system of each main configuration, as tables name them.
     main_names: Vec<[String; 2]>,
@@ -56,23 +56,23 @@ impl Quotable {
         outline.whole.check_readable()?;
         let report_on = |entry: &Entry| {
             let context = entry.context();
-            (OwnReport::new(entry, &context), main_names(&context))
+            (OwnReport::new(entry, &context), Main::new(&context))
         };
-        let (reports, names): (Vec<_>, Vec<_>) = outline.entries.par_iter().map(report_on).unzip();
+        let (reports, mains): (Vec<_>, Vec<_>) = outline.entries.par_iter().map(report_on).unzip();
         let combined = (reports.len() > 1).then(|| {
             let whole = Context::new(&outline.whole);
             let summary = combined::summary(&whole, &reports);
             combined::document(&whole, &summary, &outline.entries, &reports)
         });
         let mut entries = Vec::new();
-        for (entry, (own, main_names)) in zip(&outline.entries, zip(reports, names)) {
+        for (entry, (own, main)) in zip(&outline.entries, zip(reports, mains)) {
             let data = &*entry.data;
             let directories: Vec<usize> = (0..data.sources.len()).collect();
             let mut quotable = Quotable {
                 name: (entry.kind != EntryKind::Questions).then(|| entry.name.id.clone()),
                 precedence: own.precedence,
-                position: data.first_position(&directories),
-                main_names,
+                position: main.position.unwrap_or(data.first_position(&directories)),
+                main_names: main.names,
                 directories: paths(data, directories),
                 ..Quotable::new(own.document)
             };
@@ -113,11 +113,27 @@ impl Quotable {
     }
 }
 
-fn main_names(context: &Context<'_>) -> Vec<[String; 2]> {
-    let main = context.select(|group| Precedence::of_group(context, group) == Precedence::Main);
-    main.iter()
-        .map(|group| [group.config().workload.clone(), group.system()])
-        .collect()
+/// The main configurations of a built-in suite.
+struct Main {
+    names: Vec<[String; 2]>,
+    /// An earlier directory with another system may be in the same report, and does not count.
+    position: Option<usize>,
+}
+
+impl Main {
+    fn new(context: &Context<'_>) -> Main {
+        let main = context.select(|group| Precedence::of_group(context, group) == Precedence::Main);
+        let names = main
+            .iter()
+            .map(|group| [group.config().workload.clone(), group.system()]);
+        Main {
+            names: names.collect(),
+            position: main
+                .iter()
+                .map(|group| context.source(group).position)
+                .min(),
+        }
+    }
 }
 
 /// Returns directories as the user gave them. The searches of one `find-max` count as one.

@@ -1,7 +1,7 @@
 //! Looks up the value of a key `TABLE/ROW/COLUMN`.
 //!
 //! ⚠ A key that fits several values is an error. So no key changes its meaning if results are added
-//! or reordered.
+//! or reordered, except as [`Precedence`] says.
 
 use std::path::Path;
 

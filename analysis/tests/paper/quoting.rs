@@ -8,6 +8,7 @@ use proptest::prelude::*;
 use proptest::sample::subsequence;
 use telegraft_analysis::report::{Arguments, draft};
 use telegraft_analysis::write_up::{Outcome, write_up};
+use telegraft_formats::systems::System;
 use telegraft_test_support::{ensure_column, set_cells};
 
 use super::experiments::{Edit, delays, plain, results, set_size, sizes};
@@ -248,9 +249,22 @@ fn a_built_in_suite_takes_no_name_from_an_earlier_experiment() {
         project.alternatives(&line, THROUGHPUT_KEY),
         ["2,750", &rate]
     );
-    // The stress run answers the questions together with the exam, which does not move the exam.
-    let error = project.quote(&format!("{stress} {line}"), THROUGHPUT_KEY);
-    assert!(error.unwrap_err().contains("fits 2 values"));
+
+    // A stress run or another system is reported together with the exam, which does not move the exam.
+    results(
+        project.root(),
+        "chat",
+        &[|row| row.workload = "chat".to_owned()],
+    );
+    let other: Edit = |row| {
+        row.workload = "chat".to_owned();
+        row.system = System::Etcd.into();
+    };
+    results(project.root(), "etcd", &[other]);
+    for before in [&stress, "x=chat etcd"] {
+        let error = project.quote(&format!("{before} {line}"), THROUGHPUT_KEY);
+        assert!(error.unwrap_err().contains("fits 2 values"), "{before}");
+    }
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Writes the numbers of a report as LaTeX macros, such as `\ThreeReplicasWriteHeavyThroughput`.
 //!
 //! ⚠ A macro that fits several values gives a LaTeX error, which lists the macros that fit one. So no
-//! macro changes its meaning if results are added or reordered.
+//! macro changes its meaning if results are added or reordered, except as `precedence.rs` says.
 //!
 //! | file | contents |
 //! |---|---|
