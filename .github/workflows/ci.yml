@@ -7,8 +7,8 @@ permissions:
   contents: read
 
 env:
-  # The lint denies all warnings, and each version of Rust brings new ones.
-  RUSTUP_TOOLCHAIN: 1.95.0
+  # The `rust-version` of Cargo.toml. It is fixed, because the lint denies all warnings, and each version brings new ones.
+  RUSTUP_TOOLCHAIN: 1.100.1
 
 jobs:
   # The tests, some of which depend on timing.
@@ -29,18 +29,10 @@ jobs:
       - uses: actions/checkout@v6
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: .ci/run lint bugs reports
-
-  # The oldest version of Rust that Cargo.toml promises.
-  rust-version:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v6
-      - run: |
-          version=$(grep -oP '^rust-version = "\K[0-9.]+' Cargo.toml)
-          rustup toolchain install "$version" --profile minimal
-          cargo "+$version" check --all-targets --locked
 
   archive:
     if: github.ref_type == 'tag'
@@ -74,7 +66,7 @@ jobs:
 
   # It does not wait for `test`, whose timing tests can fail on a shared runner. CONTRIBUTING.md has the checks before a tag.
   release:
-    needs: [archive, check, rust-version]
+    needs: [archive, check]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:

@@ -15,7 +15,7 @@ use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable}
 use openraft::impls::EmptyNode;
 use openraft::network::{RPCOption, RaftNetworkFactory, v2::RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, VoteRequest, VoteResponse, WriteOption,
 };
 use openraft::storage::{
     EntryResponder, IOFlushed, LogState, RaftLogReader, RaftLogStorage, RaftSnapshotBuilder,
@@ -109,7 +109,10 @@ impl Cluster {
     pub(crate) fn commit(&self, count: usize, command: &Bytes) {
         self.runtime.block_on(async {
             let commands = std::iter::repeat_n(Command(command.clone()), count);
-            let mut written = self.leader.client_write_many(commands).await.unwrap();
+            let writing = self
+                .leader
+                .client_write_many(commands, WriteOption::default());
+            let mut written = writing.await.unwrap();
             let mut committed = 0;
             while let Some(result) = written.next().await {
                 result.unwrap().unwrap();
@@ -165,7 +168,7 @@ impl RaftNetworkV2<Types> for Link {
         &mut self,
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         let answer = self.node()?.append_entries(request).await;
         answer.map_err(|error| Unreachable::new(&error).into())
     }

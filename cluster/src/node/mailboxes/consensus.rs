@@ -190,7 +190,7 @@ impl Lanes {
         let (weight, size) = (input.weight(), self.size);
         let fill = |before: usize| (before < size).then_some(size.min(before + weight));
         let requests = &self.waiting.requests;
-        let before = requests.fetch_update(Ordering::Relaxed, Ordering::Relaxed, fill);
+        let before = requests.try_update(Ordering::Relaxed, Ordering::Relaxed, fill);
         let before = before.map_err(|_| TrySendError::Full(()))?;
         let taken = weight.min(size - before);
         if let Some(Writes { reply, .. }) = input.split_off(taken) {

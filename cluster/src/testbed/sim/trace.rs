@@ -56,12 +56,8 @@ impl Trace {
         let content = xxh3_64(frame);
         let length = frame.len() as u64;
         let mut record = [0; 41];
-        for (place, number) in record
-            .chunks_exact_mut(8)
-            .zip([now, from, to, length, content])
-        {
-            place.copy_from_slice(&number.to_le_bytes());
-        }
+        let numbers = [now, from, to, length, content].map(u64::to_le_bytes);
+        record[..40].copy_from_slice(numbers.as_flattened());
         record[40] = decision as u8;
         self.hash.update(&record);
         if self.keep_text {

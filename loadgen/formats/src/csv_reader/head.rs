@@ -10,7 +10,7 @@ use super::records::Records;
 use crate::encoding::NotUtf8;
 
 /// The separators between fields.
-const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
+const SEPARATORS: [u8; 3] = *b",;\t";
 
 /// The most lines above the column names, such as a title and a date.
 const MAX_TITLE_LINES: usize = 10;

@@ -202,7 +202,7 @@ fn why_cannot_append<T: Row>(file: &mut File, length: u64) -> io::Result<Option<
     let mut last = [0];
     file.seek(SeekFrom::Start(length - 1))?;
     file.read_exact(&mut last)?;
-    if last == [b'\n'] {
+    if last == *b"\n" {
         return Ok(None);
     }
     let reason =

@@ -114,14 +114,10 @@ pub struct Receipt {
 /// Returns a hash of a message and its receipt. The body is left out, because it follows from
 /// client and number, and the audit compares it directly.
 pub fn receipt_hash(client: u32, number: u32, receipt: Receipt) -> u64 {
-    let mut bytes = [0; 40];
     let id = u64::from(client) << 32 | u64::from(number);
     let size = receipt.bytes as u64;
     let fields = [id, receipt.room_id, receipt.seq, receipt.author, size];
-    for (chunk, field) in bytes.chunks_exact_mut(8).zip(fields) {
-        chunk.copy_from_slice(&field.to_le_bytes());
-    }
-    xxh3_64(&bytes)
+    xxh3_64(fields.map(u64::to_le_bytes).as_flattened())
 }
 
 /// One client's record of its messages, which it numbers from 0.

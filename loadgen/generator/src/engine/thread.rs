@@ -562,7 +562,7 @@ async fn add_clients(
 
 /// Sends the measurements of every second when it is over.
 async fn send_seconds(shared: Arc<Shared>, seconds: mpsc::Sender<Second>) {
-    for nth in 1.. {
+    for nth in 1..=u64::MAX {
         sleep_until(shared.window.from + Duration::from_secs(nth)).await;
         let now = Instant::now();
         let queued = shared.waiting(now);

@@ -251,7 +251,7 @@ impl LiveState {
     pub(super) fn take_ballast_message(&self) -> bool {
         let take = |left: u64| left.checked_sub(1);
         self.ballast_messages_left
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, take)
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, take)
             .is_ok()
     }
 }

@@ -117,7 +117,7 @@ fn measure_phase(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
     let duration_s = phase.and_then(Phase::duration_s);
     // The seconds of a shorter task show mostly the time around it.
     let is_too_short = duration_s.is_some_and(|seconds| seconds < 1.0);
-    let median = |values| Some(spread(values)?.median).filter(|_| !is_too_short);
+    let median = |values| (!is_too_short).then_some(spread(values)?.median);
     Some(PhaseResult {
         entries: entries_at(run, phase.map_or(0.0, |phase| phase.from_s.max(0.0))),
         duration_s,

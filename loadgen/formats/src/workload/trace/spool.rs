@@ -66,7 +66,7 @@ impl Spool {
         self.file
             .read_exact_at(&mut bytes, range.start * RECORD_BYTES as u64)
             .map_err(RecordError::io("read", &self.path))?;
-        Ok(bytes.chunks_exact(RECORD_BYTES).map(decode).collect())
+        Ok(bytes.as_chunks().0.iter().map(decode).collect())
     }
 
     /// Overwrites the steps that start at the index `first`.
@@ -98,7 +98,7 @@ fn encode(steps: &[Step], out: &mut Vec<u8>) {
     }
 }
 
-fn decode(record: &[u8]) -> Step {
+fn decode(record: &[u8; RECORD_BYTES]) -> Step {
     let u32_at = |at: usize| {
         let bytes = record[at..at + 4].try_into().expect("four bytes");
         u32::from_le_bytes(bytes)
