@@ -164,7 +164,7 @@ impl Forwarder {
         let Some(address) = url.strip_prefix(scheme) else {
             return Err(unreachable(url, &format!("its address is not {scheme}")));
         };
-        let host = HeaderValue::try_from(address)
+        let host = HeaderValue::from_bytes(address.as_bytes())
             .map_err(|_| unreachable(url, "its address is not a URL"))?;
         let headers = request.headers_mut();
         headers.insert(HOST, host);
@@ -315,7 +315,7 @@ pub(super) fn unreachable(url: &str, why: &str) -> Failure {
 /// Answers with the leader's URL instead of forwarding the request.
 pub(super) fn redirect(leader: &str, uri: &hyper::Uri) -> Result<Reply, Failure> {
     let path = uri.path_and_query().map_or("/", |all| all.as_str());
-    let location = HeaderValue::try_from(format!("{leader}{path}"))
+    let location = HeaderValue::from_bytes(format!("{leader}{path}").as_bytes())
         .map_err(|_| Failure::no_leader("the leader's address is not a URL"))?;
     let mut reply = Response::new(Outgoing::default());
     *reply.status_mut() = StatusCode::TEMPORARY_REDIRECT;

@@ -151,7 +151,7 @@ impl Handler {
 
     /// The leader's URL as a header, if it is known.
     pub(super) fn leader_url(&self) -> Option<HeaderValue> {
-        HeaderValue::try_from(self.backend.leader()?.url?).ok()
+        HeaderValue::from_bytes(self.backend.leader()?.url?.as_bytes()).ok()
     }
 
     async fn carry_out(

@@ -128,6 +128,19 @@ async fn a_client_can_ask_for_a_redirect() {
 }
 
 #[tokio::test]
+async fn a_redirect_keeps_letters_outside_ascii() {
+    let leader = "http://localhost/büro";
+    let follower = Fake::follower_of(Some(leader.to_owned()));
+    let following = Server::start(&follower).await;
+    let request = post("/v1/users", "Telegraft-Forward: never\r\n", USER);
+    let reply = following.send(&request).await;
+    assert_eq!(reply.status, 307);
+    let location = format!("{leader}/v1/users");
+    assert_eq!(reply.header("location"), Some(&*location));
+    assert_eq!(reply.header("telegraft-leader"), Some(leader));
+}
+
+#[tokio::test]
 async fn a_forwarded_request_is_not_forwarded_again() {
     // Each of the two replicas takes the other for the leader.
     let first = Fake::follower_of(None);
