@@ -7,7 +7,7 @@ permissions:
   contents: read
 
 env:
-  # The `rust-version` of Cargo.toml. It is fixed, because the lint denies all warnings, and each version brings new ones.
+  # Keep it at the `rust-version` of Cargo.toml. The lint denies all warnings, and each version of Rust brings new ones.
   RUSTUP_TOOLCHAIN: 1.100.1
 
 jobs:
