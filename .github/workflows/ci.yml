@@ -7,7 +7,8 @@ permissions:
   contents: read
 
 env:
-  # Keep it at the `rust-version` of Cargo.toml. The lint denies all warnings, and each version of Rust brings new ones.
+  # The version is fixed, because the lint denies all warnings, and each version of Rust brings new ones.
+  # Use a patch release of the `rust-version` in Cargo.toml, so that CI tests the oldest version that we support.
   RUSTUP_TOOLCHAIN: 1.100.1
 
 jobs:

@@ -315,6 +315,7 @@ pub(super) fn unreachable(url: &str, why: &str) -> Failure {
 /// Answers with the leader's URL instead of forwarding the request.
 pub(super) fn redirect(leader: &str, uri: &hyper::Uri) -> Result<Reply, Failure> {
     let path = uri.path_and_query().map_or("/", |all| all.as_str());
+    // A URL may have letters outside ASCII, which `HeaderValue` accepts only as bytes.
     let location = HeaderValue::from_bytes(format!("{leader}{path}").as_bytes())
         .map_err(|_| Failure::no_leader("the leader's address is not a URL"))?;
     let mut reply = Response::new(Outgoing::default());

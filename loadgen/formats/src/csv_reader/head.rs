@@ -9,7 +9,7 @@ use super::number::{self, DecimalMark};
 use super::records::Records;
 use crate::encoding::NotUtf8;
 
-/// The separators between fields.
+/// The separators between fields: comma, semicolon and tab.
 const SEPARATORS: [u8; 3] = *b",;\t";
 
 /// The most lines above the column names, such as a title and a date.
