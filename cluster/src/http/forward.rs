@@ -8,25 +8,19 @@ mod destination;
 mod half_close;
 mod link;
 mod pool;
+mod socket;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::header::{
-    AUTHORIZATION, CONNECTION, CONTENT_TYPE, HOST, HeaderName, HeaderValue, LOCATION, RETRY_AFTER,
-    SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_VERSION, UPGRADE,
-};
+use hyper::header::{CONTENT_TYPE, HOST, HeaderName, HeaderValue, LOCATION, RETRY_AFTER};
 use hyper::http::request::Parts;
-use hyper::upgrade::{OnUpgrade, Upgraded};
 use hyper::{Request, Response, StatusCode};
 use tokio::time::{Instant, timeout_at};
-use tokio_tungstenite::tungstenite::handshake::client::generate_key;
 
-use super::api::{
-    FORWARDED_HEADER, IDEMPOTENCY_HEADER, NEW_MEMBER_HEADER, Problem, TIMEOUT_HEADER,
-};
+use super::api::{FORWARDED_HEADER, IDEMPOTENCY_HEADER, NEW_MEMBER_HEADER, TIMEOUT_HEADER};
 use super::departure::Departure;
 use super::descriptor_budget::DescriptorBudget;
 use super::outgoing::Outgoing;
@@ -37,6 +31,7 @@ use destination::Destination;
 use link::Link;
 use pool::{Checkout, ConnectError, LinkPool};
 pub(super) use pool::{MAX_IDLE_TIME, MIN_LINK_TIMEOUT};
+pub(super) use socket::LeaderSocket;
 
 /// How long to keep waiting for the leader's answer after the leader's own deadline.
 pub(super) const MARGIN: Duration = Duration::from_secs(1);
@@ -115,55 +110,7 @@ impl Forwarder {
                     .insert(HeaderName::from_static(name), value.clone());
             }
         }
-        self.exchange(url, request, deadline, departure).await
-    }
-
-    /// Turns a link to the leader at `url` into a WebSocket, whose sends have this deadline. No send has been written
-    /// yet, so each failure is a 503.
-    pub(super) async fn open_socket(
-        &self,
-        url: &str,
-        deadline: Duration,
-        authorization: Option<HeaderValue>,
-    ) -> Result<Upgraded, Failure> {
-        let mut request = Request::get("/v1/socket")
-            .header(CONNECTION, "upgrade")
-            .header(UPGRADE, "websocket")
-            .header(SEC_WEBSOCKET_VERSION, "13")
-            .header(SEC_WEBSOCKET_KEY, generate_key())
-            .header(TIMEOUT_HEADER, deadline.as_millis().to_string());
-        if let Some(authorization) = authorization {
-            request = request.header(AUTHORIZATION, authorization);
-        }
-        let request = request
-            .body(Full::default())
-            .expect("the path and the headers are valid");
-        let reply = self
-            .exchange(url, request, deadline, &Departure::default())
-            .await;
-        let mut reply = reply.map_err(Failure::with_known_outcome)?;
-        let Some(upgrade) = reply.extensions_mut().remove::<OnUpgrade>() else {
-            let status = reply.status();
-            let problem = serde_json::from_slice::<Problem>(&reply.body_mut().next_frame());
-            let why = problem.map_or(status.to_string(), |problem| problem.detail);
-            return Err(unreachable(url, &format!("it refuses a WebSocket: {why}")));
-        };
-        upgrade
-            .await
-            .map_err(|error| unreachable(url, &error.to_string()))
-    }
-
-    async fn exchange(
-        &self,
-        url: &str,
-        mut request: Request<Full<Bytes>>,
-        deadline: Duration,
-        departure: &Departure,
-    ) -> Result<Reply, Failure> {
-        let scheme = self.scheme;
-        let Some(address) = url.strip_prefix(scheme) else {
-            return Err(unreachable(url, &format!("its address is not {scheme}")));
-        };
+        let address = self.address_in(url)?;
         let host = HeaderValue::from_bytes(address.as_bytes())
             .map_err(|_| unreachable(url, "its address is not a URL"))?;
         let headers = request.headers_mut();
@@ -179,6 +126,22 @@ impl Forwarder {
         };
         exchange.run(request).await
     }
+
+    /// Returns the host and port of the leader at `url`.
+    fn address_in<'a>(&self, url: &'a str) -> Result<&'a str, Failure> {
+        let scheme = self.scheme;
+        url.strip_prefix(scheme)
+            .ok_or_else(|| unreachable(url, &format!("its address is not {scheme}")))
+    }
+}
+
+/// How long a request with this deadline may wait for a connection when descriptors are short.
+fn max_link_wait(deadline: Duration) -> Duration {
+    MAX_LINK_WAIT.min(deadline / LINK_WAIT_DIVISOR)
+}
+
+fn no_free_link() -> Failure {
+    Failure::overloaded("all connections to the leader are in use")
 }
 
 /// One forwarded request.
@@ -234,11 +197,11 @@ impl Exchange<'_> {
 
     /// Returns a link that can take a request, and whether it is new.
     async fn ready_link(&self) -> Result<(Link, bool), Failure> {
-        let link_deadline = self.began + MAX_LINK_WAIT.min(self.deadline / LINK_WAIT_DIVISOR);
+        let link_deadline = self.began + max_link_wait(self.deadline);
         loop {
             let checkout = timeout_at(link_deadline, self.pool.check_out(self.leader.address()))
                 .await
-                .map_err(|_| Failure::overloaded("all connections to the leader are in use"))?;
+                .map_err(|_| no_free_link())?;
             match checkout {
                 Checkout::Idle(mut link) => {
                     if link.becomes_ready().await {
@@ -277,10 +240,6 @@ impl Exchange<'_> {
                     });
             }
         };
-        if answer.status() == StatusCode::SWITCHING_PROTOCOLS {
-            // The link has become a WebSocket, so it does not return to the pool.
-            return Ok(Attempt::Answered(answer.map(|_| Outgoing::default())));
-        }
         let (mut parts, body) = answer.into_parts();
         let body = Limited::new(body, MAX_ANSWER_BYTES)
             .collect()

@@ -249,14 +249,6 @@ impl Failure {
         Failure::new(OVERLOADED, detail)
     }
 
-    /// Turns a 504 into a 503, for a request to the leader that carried no write.
-    pub(super) fn with_known_outcome(mut self) -> Self {
-        if self.kind.status == UNANSWERED.status {
-            self.kind = LEADER_UNREACHABLE;
-        }
-        self
-    }
-
     pub(super) fn detail(&self) -> &str {
         &self.detail
     }

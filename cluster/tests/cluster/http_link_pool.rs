@@ -11,7 +11,8 @@ use telegraft_cluster::http::{LeaderInfo, SimServer};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::http_support::{Fake, post};
+use crate::http_support::{Fake, Socket, post};
+use crate::socket_requests::{leader, send};
 
 const MS: Duration = Duration::from_millis(1);
 /// The latency of a write on a warm connection.
@@ -179,6 +180,20 @@ async fn writes_beyond_the_budget_share_its_links() {
     let statuses = join_all((0..3 * MAX_LINKS).map(|_| rig.write(""))).await;
     assert_eq!(statuses, [201; 3 * MAX_LINKS]);
     assert!(rig.dials() < 2 * MAX_LINKS, "{}", rig.dials());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_relay_gets_the_descriptors_of_an_idle_link() {
+    const CLIENTS: usize = 200;
+    // This limit allows 144 links, and all of them stay in the pool.
+    let rig = Rig::new(MS, 256);
+    rig.set_latency(50 * MS);
+    let statuses = join_all((0..CLIENTS).map(|_| rig.write(""))).await;
+    assert_eq!(statuses, [201; CLIENTS]);
+    assert_eq!(rig.dials(), 144);
+    rig.leader.writes(leader().written.lock().unwrap().clone());
+    let mut socket = Socket::open_simulated(&rig.server).await;
+    assert_eq!(socket.ask(send(1, "x")).await["status"], 201);
 }
 
 #[tokio::test(start_paused = true)]

@@ -33,5 +33,6 @@ mod reference;
 mod sim_world;
 mod socket_bounds;
 mod socket_forwarding;
+mod socket_relay_link;
 mod socket_requests;
 mod socket_subscriptions;

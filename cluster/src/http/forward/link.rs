@@ -10,6 +10,7 @@ use hyper::client::conn::http1::{self, SendRequest};
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use tokio::sync::oneshot;
+use tokio::task::JoinHandle;
 
 use super::half_close::HalfClosable;
 use crate::env::Stream;
@@ -20,6 +21,8 @@ pub(super) struct Link {
     sender: SendRequest<Full<Bytes>>,
     /// The signal that closes the sending side. None once it is used.
     half_close: Option<oneshot::Sender<()>>,
+    /// The task that owns the connection, and ends with it. Its errors reach the request that uses the link.
+    connection: JoinHandle<hyper::Result<()>>,
 }
 
 impl Link {
@@ -27,12 +30,17 @@ impl Link {
         let (half_close, signal) = oneshot::channel();
         let stream = HalfClosable::new(stream, signal);
         let (sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-        // This task ends with the connection. Errors reach the request that uses it.
-        tokio::spawn(connection.with_upgrades());
         Ok(Link {
             sender,
             half_close: Some(half_close),
+            connection: tokio::spawn(connection),
         })
+    }
+
+    /// Closes an idle link, and waits until its connection is dropped.
+    pub(super) async fn close(self) {
+        drop(self.sender);
+        let _ = self.connection.await;
     }
 
     /// Waits until the link can take a request. Returns false if it is closed.

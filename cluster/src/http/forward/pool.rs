@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout};
 
 use super::destination::{Destination, Leaders};
 use super::link::Link;
-use crate::env::{DescriptorPermit, Transport};
+use crate::env::{DescriptorPermit, Stream, Transport};
 use crate::http::descriptor_budget::DescriptorBudget;
 
 /// The most idle links to keep. Each request that is being forwarded has a link too.
@@ -115,11 +115,37 @@ impl LinkPool {
         }
     }
 
+    /// Waits for the descriptors of a new connection, and closes idle links to free them. The caller limits the time.
+    pub(super) async fn make_room(&self, address: &str) -> DescriptorPermit {
+        let free = async {
+            self.evict_former_leaders();
+            loop {
+                self.next_idle(address).await.close().await;
+            }
+        };
+        tokio::select! {
+            biased;
+            permit = self.descriptors.admit_link() => permit,
+            // This branch is only polled if the caller has to wait.
+            never = free => never,
+        }
+    }
+
     pub(super) async fn connect(
         &self,
         leader: &Destination,
         permit: DescriptorPermit,
     ) -> Result<Link, ConnectError> {
+        let stream = self.connect_stream(leader, permit).await?;
+        Ok(Link::over(stream).await?)
+    }
+
+    /// Opens a connection that the pool does not keep.
+    pub(super) async fn connect_stream(
+        &self,
+        leader: &Destination,
+        permit: DescriptorPermit,
+    ) -> Result<Box<dyn Stream>, ConnectError> {
         let connecting = self
             .transport
             .connect_counted(leader.address().to_owned(), permit);
@@ -128,7 +154,7 @@ impl LinkPool {
             .await
             .ok_or(ConnectError::Evicted)?
             .map_err(|_| ConnectError::Timeout)??;
-        Ok(Link::over(stream).await?)
+        Ok(stream)
     }
 
     /// Keeps a link for later requests, unless it is closed, leads to a former leader, or new clients

@@ -7,6 +7,7 @@
 //! | `rounds` | bounds the work of all sockets between two polls of timers and connections |
 //! | `send` | proposes the sends of a turn together, or forwards them |
 //! | `relay` | a follower's socket to its leader, which keeps the order of forwarded sends |
+//! | `link_window` | bounds the bytes that a relay has on its link |
 //! | `reads` | fetches the pages of reads and subscriptions within the socket's budget, and encodes them |
 //! | `subscription` | asks the backend for one page after the other |
 //! | `tasks` | polls the futures of `send`, `reads` and `subscription` |
@@ -16,6 +17,7 @@
 //! After parsing, a request takes the same path through the [`Handler`](super::handler::Handler) as one over HTTP.
 
 mod answer;
+mod link_window;
 mod metered;
 mod reads;
 mod relay;

@@ -17,21 +17,22 @@ use std::time::Duration;
 
 use futures_util::{SinkExt, StreamExt};
 use hyper::header::HeaderValue;
-use hyper::upgrade::Upgraded;
-use hyper_util::rt::TokioIo;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep, sleep_until};
-use tokio_tungstenite::WebSocketStream;
-use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{Error, Message};
 
 use super::answer::Content;
+use super::link_window::LinkWindow;
+use super::wire::CLOSE_TIMEOUT;
 use super::{MAX_REQUEST_BYTES_PER_SOCKET, REQUEST_OVERHEAD_BYTES};
 use crate::http::api::{MessageSent, Problem};
 use crate::http::backend::{AnyBackend, NewSend};
 use crate::http::budget::MemoryPermit;
-use crate::http::forward::{Forwarder, MARGIN, MAX_IDLE_TIME, unanswered, unreachable};
+use crate::http::forward::{
+    Forwarder, LeaderSocket, MARGIN, MAX_IDLE_TIME, unanswered, unreachable,
+};
 use crate::http::handler::Handler;
 use crate::http::problem::{Failure, seconds};
 use crate::http::reply;
@@ -99,8 +100,10 @@ impl Relays {
             opened: None,
             written: BTreeMap::new(),
             written_bytes: 0,
+            window: LinkWindow::default(),
             next_id: 0,
             last_used: Instant::now(),
+            last_heard: Instant::now(),
         };
         let backend = Arc::clone(&handler.backend);
         tokio::spawn(task.run(
@@ -182,16 +185,16 @@ enum End {
     Replaced,
 }
 
-type Socket = WebSocketStream<TokioIo<Upgraded>>;
-
 /// A send that the leader has not answered yet.
 struct Written {
     at: Instant,
     /// What the leader charges for it.
     bytes: usize,
+    /// Where its frame ends in the [`LinkWindow`].
+    end_offset: u64,
     /// When the client gets 504 at the latest.
     due: Instant,
-    /// None after that 504. The send still counts against the window, because the leader still charges for it.
+    /// None after that 504. The send still counts in `written_bytes`, because the leader still charges for it.
     reply: Option<oneshot::Sender<Content>>,
     _share: MemoryPermit,
 }
@@ -205,9 +208,13 @@ struct RelayTask {
     opened: Option<Instant>,
     /// By the id of their frames, so the oldest is first.
     written: BTreeMap<u64, Written>,
+    /// What the leader charges for all of `written`.
     written_bytes: usize,
+    window: LinkWindow,
     next_id: u64,
     last_used: Instant,
+    /// When the last frame of the leader arrived.
+    last_heard: Instant,
 }
 
 impl RelayTask {
@@ -217,13 +224,27 @@ impl RelayTask {
         forwarder: Forwarder,
         authorization: Option<HeaderValue>,
     ) {
-        let leader = self.target.leader;
+        // A frozen leader would hold its sends until their deadline, and with them all later sends of their sockets.
+        let mut replaced = pin!(leader_is_replaced(backend.as_ref(), self.target.leader));
+        let opened = tokio::select! {
+            biased;
+            () = &mut replaced => Err(End::Replaced),
+            opened = self.open(&forwarder, authorization) => opened.map_err(End::NotOpened),
+        };
+        let mut socket = match opened {
+            Ok(socket) => socket,
+            Err(end) => return self.fail_open_sends(&end).await,
+        };
         let end = tokio::select! {
             biased;
-            // A frozen leader would hold its sends until their deadline, and with them all later sends of their sockets.
-            () = leader_is_replaced(backend.as_ref(), leader) => End::Replaced,
-            end = self.relay(&forwarder, authorization) => end,
+            () = replaced => End::Replaced,
+            end = self.relay(&mut socket) => end,
         };
+        self.fail_open_sends(&end).await;
+        close(socket).await;
+    }
+
+    async fn fail_open_sends(mut self, end: &End) {
         let url = &self.target.url;
         self.queue.close();
         // Ignore the errors: a client's socket may be gone.
@@ -239,7 +260,7 @@ impl RelayTask {
             self.backlog.push_back(queued);
         }
         for queued in self.backlog {
-            let failure = match &end {
+            let failure = match end {
                 End::NotOpened(failure) => failure.clone(),
                 end => unreachable(url, &end.to_string()),
             };
@@ -247,35 +268,38 @@ impl RelayTask {
         }
     }
 
-    async fn relay(&mut self, forwarder: &Forwarder, authorization: Option<HeaderValue>) -> End {
-        let url = self.target.url.clone();
-        let mut opening = pin!(forwarder.open_socket(&url, self.target.deadline, authorization));
-        let stream = loop {
+    async fn open(
+        &mut self,
+        forwarder: &Forwarder,
+        authorization: Option<HeaderValue>,
+    ) -> Result<LeaderSocket, Failure> {
+        let Target { url, deadline, .. } = self.target.clone();
+        let config = WebSocketConfig::default().read_buffer_size(READ_BYTES);
+        let mut opening = pin!(forwarder.open_socket(&url, deadline, authorization, config));
+        loop {
             tokio::select! {
-                opened = &mut opening => match opened {
-                    Ok(stream) => break TokioIo::new(stream),
-                    Err(failure) => return End::NotOpened(failure),
-                },
+                opened = &mut opening => return opened,
                 () = sleep(CHECK_INTERVAL) => self.refuse_late_sends(),
             }
-        };
+        }
+    }
+
+    async fn relay(&mut self, socket: &mut LeaderSocket) -> End {
         self.opened = Some(Instant::now());
-        let config = WebSocketConfig::default().read_buffer_size(READ_BYTES);
-        let mut socket = WebSocketStream::from_raw_socket(stream, Role::Client, Some(config)).await;
         loop {
             self.refuse_late_sends();
             let next_check = self.give_up_overdue_sends();
             tokio::select! {
                 biased;
                 () = sleep_until(next_check) => {}
-                end = poll_fn(|context| match self.take_turn(&mut socket, context) {
+                end = poll_fn(|context| match self.take_turn(socket, context) {
                     Ok(()) => Poll::Pending,
                     Err(end) => Poll::Ready(end),
                 }) => return end,
             }
             let longest_wait = self.target.deadline + MARGIN;
             match self.written.first_key_value() {
-                Some((_, oldest)) if oldest.at.elapsed() > longest_wait => {
+                Some((_, oldest)) if oldest.at.max(self.last_heard).elapsed() > longest_wait => {
                     return End::Silent(longest_wait);
                 }
                 // The sends that are already in the queue are still carried out.
@@ -341,7 +365,11 @@ impl RelayTask {
     }
 
     /// Reads the answers that have arrived, and writes the queued sends with one flush.
-    fn take_turn(&mut self, socket: &mut Socket, context: &mut Context<'_>) -> Result<(), End> {
+    fn take_turn(
+        &mut self,
+        socket: &mut LeaderSocket,
+        context: &mut Context<'_>,
+    ) -> Result<(), End> {
         let has_more_answers = self.read(socket, context)?;
         let has_more_sends = self.write(socket, context)?;
         let _ = socket.poll_flush_unpin(context)?;
@@ -352,22 +380,26 @@ impl RelayTask {
     }
 
     /// Passes answers on. Returns whether the turn's limit has stopped it.
-    fn read(&mut self, socket: &mut Socket, context: &mut Context<'_>) -> Result<bool, End> {
+    fn read(&mut self, socket: &mut LeaderSocket, context: &mut Context<'_>) -> Result<bool, End> {
+        let now = Instant::now();
         for _ in 0..TURN_FRAMES {
             let Poll::Ready(frame) = socket.poll_next_unpin(context) else {
                 return Ok(false);
             };
+            self.last_heard = now;
             match frame.ok_or(End::Closed)?? {
                 Message::Text(text) => {
                     let (id, content) = decode_answer(&text)?;
                     if let Some(written) = self.written.remove(&id) {
                         self.written_bytes -= written.bytes;
+                        self.window.record_read(written.end_offset, now);
                         if let Some(reply) = written.reply {
                             // Ignore the error: the client's socket may be gone.
                             let _ = reply.send(content);
                         }
                     }
                 }
+                Message::Pong(payload) => self.window.record_pong(&payload, now),
                 Message::Close(_) => return Err(End::Closed),
                 _ => {}
             }
@@ -376,11 +408,12 @@ impl RelayTask {
     }
 
     /// Writes queued sends. Returns whether the turn's limit has stopped it.
-    fn write(&mut self, socket: &mut Socket, context: &mut Context<'_>) -> Result<bool, End> {
+    fn write(&mut self, socket: &mut LeaderSocket, context: &mut Context<'_>) -> Result<bool, End> {
         let (now, until_bytes) = (Instant::now(), self.written_bytes + TURN_BYTES);
         for _ in 0..TURN_FRAMES {
-            // The leader would not read more. A send that waits here instead can still get 503.
+            // The leader would not read more, or not in time. A send that waits here instead can still get 503.
             if self.written_bytes >= MAX_REQUEST_BYTES_PER_SOCKET
+                || !self.window.has_room(now)
                 || socket.poll_ready_unpin(context)?.is_pending()
             {
                 return Ok(false);
@@ -403,6 +436,7 @@ impl RelayTask {
             let written = Written {
                 at: now,
                 bytes: frame.len() + REQUEST_OVERHEAD_BYTES,
+                end_offset: self.window.record_write(frame.len()),
                 due: queued.arrived + self.target.deadline + MARGIN,
                 reply: Some(queued.reply),
                 _share: queued.share,
@@ -411,12 +445,26 @@ impl RelayTask {
             self.written.insert(self.next_id, written);
             self.next_id += 1;
             socket.start_send_unpin(Message::text(frame))?;
+            if let Some(payload) = self.window.next_ping() {
+                socket.start_send_unpin(Message::Ping(payload))?;
+            }
             if self.written_bytes >= until_bytes {
                 break;
             }
         }
         Ok(true)
     }
+}
+
+/// Sends a closing frame, or echoes the leader's, and waits for the leader to close the connection.
+async fn close(mut socket: LeaderSocket) {
+    let closing = async {
+        if SinkExt::close(&mut socket).await.is_ok() {
+            while let Some(Ok(_)) = socket.next().await {}
+        }
+    };
+    // A frozen leader does not respond, and no send depends on it any more.
+    let _ = timeout(CLOSE_TIMEOUT, closing).await;
 }
 
 /// Waits until another replica than `former` leads, and `former` has had time for its last answers.

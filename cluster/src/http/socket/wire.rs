@@ -30,8 +30,8 @@ const READ_BYTES: usize = 4 << 10;
 const WRITE_BYTES: usize = 32 << 10;
 /// The most unwritten bytes. Answers wait outside the buffer, so only a client that pings and never reads hits this limit.
 const MAX_UNWRITTEN_BYTES: usize = 256 << 10;
-/// How long a client may take to close its side of the connection.
-const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long the other end may take to close its side of the connection.
+pub(super) const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Why a socket ends. The client gets the text with the closing frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
