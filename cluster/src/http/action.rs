@@ -92,8 +92,20 @@ pub(super) fn text(body: &Bytes) -> Result<&str, Failure> {
 }
 
 pub(super) fn from_json<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T, Failure> {
+    check_object("the body", text)?;
     serde_json::from_str(text)
         .map_err(|error| Failure::bad_request(format!("the body does not fit: {error}")))
+}
+
+/// Refuses a text that is no JSON object. Serde would also take an array for a struct.
+pub(super) fn check_object(what: &str, text: &str) -> Result<(), Failure> {
+    if text.trim_ascii_start().starts_with('{') {
+        Ok(())
+    } else {
+        Err(Failure::bad_request(format!(
+            "{what} must be a JSON object"
+        )))
+    }
 }
 
 pub(super) fn check_no_body(text: &str) -> Result<(), Failure> {

@@ -91,16 +91,21 @@ impl Guard {
         Err(io::Error::other("the client does not speak TLS"))
     }
 
-    /// Refuses a request whose host, origin or token does not allow its route. `local` is the server's end of the connection.
+    /// Refuses a request whose `Host` is foreign.
+    pub(super) fn check_host(&self, headers: &HeaderMap) -> Result<(), Failure> {
+        match &self.host_names {
+            Some(names) => origin::check_host(headers, names),
+            None => Ok(()),
+        }
+    }
+
+    /// Refuses a request whose origin or token does not allow its route. `local` is the server's end of the connection.
     pub(super) fn check(
         &self,
         route: Route,
         headers: &HeaderMap,
         local: SocketAddr,
     ) -> Result<(), Failure> {
-        if let Some(names) = &self.host_names {
-            origin::check_host(headers, names)?;
-        }
         // Without CORS headers, a browser lets no page read from another origin.
         if matches!(route, Route::Write(_) | Route::Change(_) | Route::Socket) {
             origin::check(headers, local, &self.access.origins, self.certs())?;
@@ -165,7 +170,7 @@ mod tests {
         let local: SocketAddr = listening.parse().unwrap();
         let guard = Guard::new(access, local.ip(), Some("http://Own.example:80/chat"));
         let headers = HeaderMap::from_iter([(HOST, host.parse().unwrap())]);
-        guard.check(Route::Status, &headers, local).is_ok()
+        guard.check_host(&headers).is_ok()
     }
 
     #[test]
@@ -177,6 +182,9 @@ mod tests {
                 "[::1]",
                 "[::1]:1",
                 "LocalHost:9",
+                "localhost.",
+                "chat.localhost:8351",
+                "a.b.LOCALHOST.",
                 "own.example:8351",
                 "proxy.example",
             ] {
@@ -186,6 +194,8 @@ mod tests {
                 "",
                 "other.example:8351",
                 "localhost.example",
+                "notlocalhost",
+                "localhost..",
                 "127.0.0.1.example",
                 "a.proxy.example",
             ] {

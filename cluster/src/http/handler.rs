@@ -92,10 +92,14 @@ impl Handler {
         let expects_continue = headers::expects_continue(request.headers());
         let (head, mut incoming) = request.into_parts();
         let is_refused_link = head.headers.contains_key(FORWARDED) && !self.accept_link(phase);
-        let outcome = if is_refused_link {
-            Err(Failure::overloaded("the leader has too many connections"))
-        } else {
-            self.carry_out(&head, &mut incoming, local, fin).await
+        let host_check = self.guard.check_host(&head.headers);
+        let has_own_host = host_check.is_ok();
+        let outcome = match host_check {
+            Err(refusal) => self.answer_foreign_host(&head, refusal),
+            Ok(()) if is_refused_link => {
+                Err(Failure::overloaded("the leader has too many connections"))
+            }
+            Ok(()) => self.carry_out(&head, &mut incoming, local, fin).await,
         };
         let mut close = is_refused_link;
         let mut reply = match outcome {
@@ -106,18 +110,8 @@ impl Handler {
             }
         };
         self.counters.answered(reply.status());
-        // A forwarded answer has the header already.
-        if !reply.headers().contains_key(LEADER)
-            && let Some(url) = self.leader_url()
-        {
-            reply.headers_mut().insert(LEADER, url);
-        }
-        // Writes get no header with the cluster id, so that their answers stay short.
-        if head.method.is_safe()
-            && reply.status().as_u16() < 400
-            && let Some(cluster) = &self.cluster
-        {
-            reply.headers_mut().insert(CLUSTER, cluster.clone());
+        if has_own_host {
+            self.describe_cluster(head.method.is_safe(), &mut reply);
         }
         if close || self.draining.initialized() {
             reply
@@ -125,6 +119,40 @@ impl Handler {
                 .insert(CONNECTION, HeaderValue::from_static("close"));
         }
         reply
+    }
+
+    /// Answers only the probes, because a proxy's health check may have any `Host`. ⚠ A foreign web page can read the
+    /// response, so it has no reason and says nothing about the cluster.
+    fn answer_foreign_host(&self, head: &Parts, refusal: Failure) -> Result<Reply, Failure> {
+        headers::check_host(head)?;
+        match Route::of(&head.method, head.uri.path()) {
+            Ok(Route::Healthz) => Ok(reply::ok()),
+            Ok(Route::Readyz) => match self.backend.ready() {
+                Ok(()) => Ok(reply::ok()),
+                Err(_) => Err(Failure::new(
+                    problem::NOT_READY,
+                    "this replica is not ready",
+                )),
+            },
+            _ => Err(refusal),
+        }
+    }
+
+    /// Adds the headers that name the leader and the cluster.
+    fn describe_cluster(&self, is_read: bool, reply: &mut Reply) {
+        // A forwarded answer has the header already.
+        if !reply.headers().contains_key(LEADER)
+            && let Some(url) = self.leader_url()
+        {
+            reply.headers_mut().insert(LEADER, url);
+        }
+        // Writes get no header with the cluster id, so that their answers stay short.
+        if is_read
+            && reply.status().as_u16() < 400
+            && let Some(cluster) = &self.cluster
+        {
+            reply.headers_mut().insert(CLUSTER, cluster.clone());
+        }
     }
 
     /// Returns whether a follower may forward over this connection. A new link must leave the last

@@ -95,8 +95,8 @@ pub(super) fn check(
     Ok(())
 }
 
-/// Refuses a request whose `Host` is neither an IP address, `localhost` nor one of `names`. The port does not matter, so
-/// that tunnels work. A request of HTTP/1.0 may lack the header, which no browser omits.
+/// Refuses a request whose `Host` is neither an IP address, a name of `localhost` nor one of `names`. The port does not
+/// matter, so that tunnels work. A request of HTTP/1.0 may lack the header, which no browser omits.
 pub(super) fn check_host(headers: &HeaderMap, names: &[String]) -> Result<(), Failure> {
     let Some(value) = headers.get(HOST) else {
         return Ok(());
@@ -108,26 +108,50 @@ pub(super) fn check_host(headers: &HeaderMap, names: &[String]) -> Result<(), Fa
         _ => &text,
     };
     if host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
-        || host.eq_ignore_ascii_case("localhost")
+        || is_localhost(host)
         || names.iter().any(|name| host.eq_ignore_ascii_case(name))
     {
         return Ok(());
     }
+    let advice = match origin_to_allow(&text) {
+        Some(origin) => format!(
+            "If it is yours or your proxy's, add `--allow-origin {origin}` to each replica's options"
+        ),
+        None => "Send another header Host, or list this one in --allow-origin".to_owned(),
+    };
     Err(Failure::new(
         problem::FOREIGN_HOST,
         format!(
-            "the host {} is neither an IP address, localhost nor this replica's advertised name. \
-             Behind a proxy, list the proxy's origin in --allow-origin",
+            "the host {} is neither an IP address, localhost nor this replica's advertised name. {advice}",
             quote(host)
         ),
     ))
+}
+
+/// Returns an origin that admits this value of `Host`, unless a shell could take a part of it for something else.
+fn origin_to_allow(host_and_port: &str) -> Option<Origin> {
+    /// The longest name in the DNS, with a port.
+    const MAX_BYTES: usize = 260;
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._:".contains(&byte);
+    if host_and_port.len() > MAX_BYTES || !host_and_port.bytes().all(is_plain) {
+        return None;
+    }
+    format!("http://{host_and_port}").parse().ok()
+}
+
+/// Whether `host` is `localhost` or a name below it. Nobody can register these names (RFC 6761, section 6.3).
+fn is_localhost(host: &str) -> bool {
+    let mut labels = host.strip_suffix('.').unwrap_or(host).rsplit('.');
+    labels
+        .next()
+        .is_some_and(|last| last.eq_ignore_ascii_case("localhost"))
 }
 
 /// Whether `origin` has the address `local`. Some libraries write `http` for a socket with TLS, too.
 fn has_address(origin: &Origin, local: SocketAddr, has_tls: bool) -> bool {
     let ip = local.ip().to_canonical();
     let is_own_host = match origin.host.as_str() {
-        "localhost" => ip.is_loopback(),
+        host if is_localhost(host) => ip.is_loopback(),
         host => host.trim_matches(['[', ']']).parse() == Ok(ip),
     };
     let default_port = match origin.scheme.as_str() {
@@ -185,6 +209,28 @@ mod tests {
         assert!(accepts("https://chat.example"));
         assert!(!accepts("https://chat.example:8443"));
         assert!(!accepts("https://chat.example.org"));
+    }
+
+    #[test]
+    fn the_advised_origin_admits_the_refused_host() {
+        for (host, advised) in [
+            ("replicas", "http://replicas"),
+            ("Chat_Pool:80", "http://chat_pool"),
+            ("chat.example.:8080", "http://chat.example.:8080"),
+        ] {
+            let headers = HeaderMap::from_iter([(HOST, host.parse().unwrap())]);
+            let refusal = check_host(&headers, &[]).unwrap_err();
+            assert!(
+                refusal
+                    .detail()
+                    .contains(&format!("`--allow-origin {advised}`"))
+            );
+            let origin: Origin = advised.parse().unwrap();
+            assert!(check_host(&headers, &[origin.host]).is_ok(), "{host}");
+        }
+        for host in ["", "a;b", "$(a)", "a,b", "a:99999", &"a".repeat(300)] {
+            assert_eq!(origin_to_allow(host), None, "{host}");
+        }
     }
 
     #[test]

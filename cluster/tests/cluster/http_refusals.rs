@@ -211,13 +211,17 @@ fn bad_bodies() -> Vec<Case> {
         cases.push((post(path, "", body), 400, "bad-request", says));
     };
     for path in ["/v1/users", "/v1/rooms", "/v1/rooms/1/messages"] {
-        case(path, "", &["does not fit", "EOF"]);
+        case(path, "", &["JSON object"]);
         case(path, "{", &["does not fit", "EOF"]);
-        case(path, "null", &["does not fit"]);
+        case(path, "null", &["JSON object"]);
         case(path, "{}", &["missing field"]);
         case(path, "{\"name\":\"a\"} {}", &["does not fit"]);
-        case(path, "\u{feff}{}", &["does not fit"]);
+        case(path, "\u{feff}{}", &["JSON object"]);
     }
+    case("/v1/users", r#"["ada"]"#, &["JSON object"]);
+    case("/v1/rooms", r#" ["lobby","",1]"#, &["JSON object"]);
+    case("/v1/rooms/1/messages", r#"[1,"hello"]"#, &["JSON object"]);
+    case("/v1/leader", "[1]", &["JSON object"]);
     case(
         "/v1/users",
         r#"{"name":"a","age":3}"#,

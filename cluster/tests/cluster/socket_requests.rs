@@ -348,9 +348,32 @@ async fn a_page_whose_name_points_at_loopback_reads_nothing() {
         let reply = server
             .send(format!("GET {path} HTTP/1.1\r\nhost: {host}\r\n\r\n"))
             .await;
-        reply.assert_problem(path, 403, "foreign-host", &["--allow-origin"]);
+        let option = format!("--allow-origin http://{host}");
+        reply.assert_problem(path, 403, "foreign-host", &[&option]);
     }
     assert_eq!(*fake.reads.lock().unwrap(), []);
+}
+
+#[tokio::test]
+async fn probes_take_any_host_and_tell_a_foreign_one_only_their_status() {
+    let fake = Fake::follower_of(Some("http://leader".to_owned()));
+    let server = Server::start(&fake).await;
+    let get = async |path: &str, host: &str| {
+        let request = format!("GET {path} HTTP/1.1\r\nhost: {host}\r\n\r\n");
+        server.send(request).await
+    };
+    for (path, status) in [("/healthz", 200), ("/readyz", 200), ("/metrics", 403)] {
+        let reply = get(path, "chat_pool").await;
+        assert_eq!(reply.status, status, "{path}");
+        assert_eq!(reply.header("telegraft-leader"), None, "{path}");
+    }
+    *fake.ready.lock().unwrap() = Err("a private reason".to_owned());
+    for (host, is_own) in [("chat_pool", false), ("chat.localhost", true)] {
+        let reply = get("/readyz", host).await;
+        reply.assert_problem(host, 503, "not-ready", &[]);
+        assert_eq!(reply.text().contains("a private reason"), is_own);
+        assert_eq!(reply.header("telegraft-leader").is_some(), is_own);
+    }
 }
 
 #[tokio::test]
@@ -363,7 +386,11 @@ async fn only_programs_and_the_replicas_own_pages_get_a_socket() {
              sec-websocket-version: 13\r\nsec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
         )
     };
-    for own in [server.url(), format!("http://localhost:{port}")] {
+    for own in [
+        server.url(),
+        format!("http://localhost:{port}"),
+        format!("http://chat.localhost:{port}"),
+    ] {
         assert_eq!(
             server.send(handshake("localhost", &own)).await.status,
             101,

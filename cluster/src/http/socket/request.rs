@@ -6,7 +6,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tokio_tungstenite::tungstenite::Utf8Bytes;
 
-use crate::http::action::{check_id, message_body};
+use crate::http::action::{check_id, check_object, message_body};
 use crate::http::backend::{Consistency, NewSend};
 use crate::http::headers::session_key;
 use crate::http::number;
@@ -102,13 +102,7 @@ struct Fields<'a> {
 
 /// Parses and checks a frame.
 pub(super) fn parse(frame: &Utf8Bytes) -> Parsed {
-    // Serde would also take an array for a struct.
-    if !frame.trim_ascii_start().starts_with('{') {
-        return Err(InvalidFrame::new(
-            None,
-            Failure::bad_request("a frame must be a JSON object"),
-        ));
-    }
+    check_object("a frame", frame).map_err(|failure| InvalidFrame::new(None, failure))?;
     let mut fields: Fields = serde_json::from_str(frame).map_err(|error| {
         // The error quotes the client's text, which may be long.
         let detail = format!("the frame does not fit: {:.400}", error.to_string());
