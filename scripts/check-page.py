@@ -18,9 +18,11 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 # The time limit for the page to show something, in seconds.
 TIMEOUT = 30
@@ -28,6 +30,13 @@ TIMEOUT = 30
 SCREENS = ((1280, 720, True), (1024, 768, True), (390, 844, False))
 
 MARKUP = "<script>window.ran = true</script><img src=x onerror='window.ran = true'>"
+
+
+def wait_until(what: str, holds: Callable[[], object]) -> None:
+    end = time.monotonic() + TIMEOUT
+    while not holds():
+        assert time.monotonic() < end, f"this did not happen in time: {what}"
+        time.sleep(0.05)
 
 
 class Page:
@@ -146,6 +155,35 @@ class Page:
         self.browser.open("about:blank")
         self.browser.open(address)
 
+    def reload(self) -> None:
+        self.load(self.browser.value("location.href"))
+
+    def forget_texts(self) -> None:
+        """Reloads the page without the messages that the tab has kept."""
+        self.browser.value("addEventListener('pagehide', () => sessionStorage.removeItem('kept'))")
+        self.reload()
+
+    def statuses(self) -> dict[int, Any]:
+        """The statuses of the replicas that respond."""
+        replicas = self.browser.value("import('/cluster.js').then(({ state }) => state.cluster.replicas)")
+        return {replica["id"]: replica["status"] for replica in replicas if replica["status"]}
+
+    def request(self, replica: int, **fields: object) -> Any:
+        """Makes a request on the page's socket to a replica, and returns the first response."""
+        return self.browser.value(f"""(async () => {{
+            const [{{ state }}, {{ socketTo }}] = await Promise.all([import("/cluster.js"), import("/sockets.js")]);
+            const socket = socketTo(state.cluster.replicas.find(({{ id }}) => id === {replica}));
+            return socket && new Promise((done) => {{
+                const end = socket.request({json.dumps(fields)}, (response) => (end(), done(response)));
+            }});
+        }})()""")
+
+    def count_frames(self, text: str) -> int:
+        """How many frames with this text the page has sent since it was loaded."""
+        self.browser.settle()
+        sent = [event for event in self.browser.events if event["method"] == "Network.webSocketFrameSent"]
+        return sum(text in event["params"]["response"]["payloadData"] for event in sent)
+
     def has_thrown_nothing(self) -> None:
         thrown = [event for event in self.browser.events if event["method"] == "Runtime.exceptionThrown"]
         assert not thrown, thrown
@@ -210,7 +248,7 @@ def use(page: Page, address: str, pictures: Path | None) -> None:
     page.has_thrown_nothing()
 
 
-def strand_an_entry(page: Page, address: str, everyone: set[int]) -> tuple[int, set[int]]:
+def strand_an_entry(page: Page, everyone: set[int]) -> tuple[int, set[int]]:
     """Splits the leader off with one follower, and sends to it. Returns the leader and its group.
 
     On a slow machine the leader may step down before the message arrives. Then this tries again.
@@ -228,7 +266,7 @@ def strand_an_entry(page: Page, address: str, everyone: set[int]) -> tuple[int, 
         if all(page.browser.value(f"!!document.querySelector('#replica-{it} .uncommitted')") for it in group):
             return leader, group
         # The message must not wait in the page until the links work again.
-        page.load(address)
+        page.forget_texts()
         page.wait_for_text(f"#replica-{leader} .role", "partitioned")
         page.enter("#heal")
     raise AssertionError("the leader never took a message after the split")
@@ -251,7 +289,7 @@ def split(page: Page, address: str, pictures: Path | None) -> None:
     page.enter("#user", "ada")
     page.enter("#body", "Hello, cluster")
     page.has(everyone, "Hello, cluster")
-    old, minority = strand_an_entry(page, address, everyone)
+    old, minority = strand_an_entry(page, everyone)
     majority = everyone - minority
     title = page.browser.value(f"document.querySelector('#replica-{old} .uncommitted').title")
     index, old_term = map(int, re.findall(r"\d+", title))
@@ -343,6 +381,84 @@ def commit_late(page: Page) -> None:
     page.has_thrown_nothing()
 
 
+def lose_with_the_leader(page: Page) -> None:
+    """Sends to a leader in a minority, reloads, kills that leader, and heals. The message is lost while it stays down."""
+    everyone = {1, 2, 3, 4, 5}
+    page.enter("#body", "before the partition")
+    page.has(everyone, "before the partition")
+    for reloads in (False, True):
+        old, _ = strand_an_entry(page, everyone)
+        if reloads:
+            page.reload()
+            page.wait_for_text(f"#replica-{old} .role", "partitioned")
+            assert not page.texts("#unsent button"), "a message that may be committed is called undelivered"
+        page.press("kill", old)
+        page.wait_for_text(f"#replica-{old} .role", "down")
+        page.enter("#heal")
+        page.wait_for_text("#events", "“to the minority” is lost")
+        assert page.texts("#unsent button") == ["to the minority"]
+        page.press("restart", old)
+        page.forget_texts()
+
+
+def stop_the_load_without_a_majority(page: Page) -> None:
+    """The page says how many sends the replicas hold, and makes no further one after the heal."""
+    send = "a message of the load"
+    page.enter("#load")
+    page.wait("document.querySelector('#chart path.latency')?.getAttribute('d')")
+    for replica in sorted({1, 2, 3, 4, 5} - {page.leader()})[:3]:
+        page.press("cut-off", replica)
+    page.wait_for_text("#summary", "No leader. Running: 5 of 5. No majority is connected.")
+    # Sends pile up in the page meanwhile.
+    time.sleep(0.5)
+    page.enter("#load")
+    page.wait_for_text("#rates", "is off")
+    sent = page.count_frames(send)
+    page.wait_for_text("#events", "Unacknowledged sends that the replicas may still commit")
+    held = int(re.findall(r"may still commit: (\d+)", page.text("#events"))[0])
+    uncommitted = max(status["last_index"] - status["commit_index"] for status in page.statuses().values())
+    assert 0 < uncommitted <= held <= sent, (uncommitted, held, sent)
+    page.enter("#heal")
+    page.leader()
+    page.enter("#body", "after the load")
+    page.has({1, 2, 3, 4, 5}, "after the load")
+    assert page.count_frames(send) == sent > 0, "the page has sent more load after its stop"
+
+
+def enter_an_invalid_room(page: Page) -> None:
+    """A name with a tab gets one error, and the log does not keep growing, not even after a reload."""
+    page.enter("#room", "lobby\t")
+    for _ in range(2):
+        page.wait_for_text("#notice", "Cannot create the room: the name has the control character")
+        # The page polls about ten times meanwhile.
+        time.sleep(2)
+        requests = [event for event in page.browser.events if event["method"] == "Network.responseReceived"]
+        joins = [event["params"]["response"] for event in requests]
+        assert sum(join["url"].endswith("/join") and join["status"] == 400 for join in joins) == 1
+        before = max(status["last_index"] for status in page.statuses().values())
+        time.sleep(1)
+        assert max(status["last_index"] for status in page.statuses().values()) == before, "the log grows"
+        page.reload()
+    page.enter("#room", "lobby")
+    page.has({1, 2, 3, 4, 5}, "after the load")
+    page.has_thrown_nothing()
+
+
+def refuses_subscriptions(page: Page, replica: int) -> bool:
+    response = page.request(replica, op="subscribe", room_id=1, consistency="local")
+    return bool(response and response["status"] == 503)
+
+
+def fail_at_once(page: Page, cause: str) -> None:
+    """A message that cannot leave names the cause, long before a wait for a leader would end."""
+    began = time.monotonic()
+    page.enter("#body", "in vain")
+    page.wait_for_text("#events", "“in vain” was not sent")
+    assert time.monotonic() - began < 4, "the message has waited for a leader"
+    assert f"“in vain” was not sent: {cause}" in page.text("#events"), page.text("#events")
+    assert page.texts("#unsent button")[-1] == "in vain"
+
+
 def lose_the_majority(page: Page, address: str, pictures: Path | None) -> None:
     """Pauses one of five replicas and isolates two. Then reloads, sends, and changes the room."""
     everyone = {1, 2, 3, 4, 5}
@@ -356,6 +472,9 @@ def lose_the_majority(page: Page, address: str, pictures: Path | None) -> None:
     for replica in (2, 3):
         page.press("cut-off", replica)
     page.wait_for_text("#summary", "No leader. Running: 4 of 5. No majority is connected.")
+    # A replica refuses subscriptions only after some seconds without a leader.
+    for replica in everyone - {1}:
+        wait_until("a subscription is refused", partial(refuses_subscriptions, page, replica))
 
     page.load(address)
     assert (page.value_of("#user"), page.value_of("#room")) == ("ada", "garden")
@@ -371,6 +490,12 @@ def lose_the_majority(page: Page, address: str, pictures: Path | None) -> None:
         page.wait_for_text("#events", f"{quoted} was not sent: there is no leader")
     assert page.texts("#unsent button") == texts
     page.views("no-majority", pictures)
+    texts.append("third try")
+    page.enter("#body", texts[-1])
+    page.wait_for_text("#notice", "“third try” waits")
+    page.reload()
+    page.wait_for_text("#events", "“third try” was not sent: the page was reloaded")
+    assert page.texts("#unsent button") == texts
 
     page.enter("#room", "kitchen")
     page.has({3, 4, 5}, "no replica has the room “kitchen” yet")
@@ -395,6 +520,7 @@ def be_disconnected(page: Page, pictures: Path | None) -> None:
     page.wait_for_text("#summary", "Not connected")
     assert not page.texts("article, #links *, #group *"), "replicas are still shown"
     assert (page.text("#rates"), page.text("#load")) == ("is off", "Start load")
+    fail_at_once(page, "telegraft cluster does not respond")
     if pictures:
         page.views("stopped", pictures)
 
@@ -440,6 +566,8 @@ def be_refused(page: Page, address: str) -> None:
     page.browser.open("about:blank")
     page.browser.open(origin)
     page.wait_for_text("#notice", "token")
+    fail_at_once(page, "the token is missing or wrong")
+    page.forget_texts()
     assert page.browser.value(f"fetch('/do', {{{kill}}}).then((answer) => answer.status)") == 401
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), EmptyPage) as other:
         threading.Thread(target=other.serve_forever, daemon=True).start()
@@ -489,6 +617,13 @@ def main() -> None:
                 split(page, address, arguments.screenshots)
                 slow_motion(page, arguments.screenshots)
                 commit_late(page)
+            page.browser.open("about:blank")
+            with cluster(arguments.telegraft, "--replicas=5", "--election-timeout=1500ms-2s") as address:
+                page.browser.open(address)
+                page.forget_texts()
+                lose_with_the_leader(page)
+                stop_the_load_without_a_majority(page)
+                enter_an_invalid_room(page)
             page.browser.open("about:blank")
             with cluster(arguments.telegraft, "--replicas=6") as address:
                 crowd(page, address, arguments.screenshots)

@@ -1,7 +1,9 @@
 // The form that sends messages, and what becomes of each.
 
-import { fill, find, grouped, make } from "./dom.js";
+import { token } from "./cluster.js";
+import { fill, find, grouped } from "./dom.js";
 import { addEvent } from "./events.js";
+import { forget, interrupted, keepOpen, keepUndelivered } from "./kept.js";
 import { showTime } from "./messages.js";
 import { PassingError, complain, sentence, tell } from "./notice.js";
 import { findOutcome } from "./outcome.js";
@@ -9,12 +11,11 @@ import { joinRoom } from "./room.js";
 import { reach, send } from "./send.js";
 
 /** @import {Replica} from "./cluster.js" */
+/** @import {Attempt, OpenMessage} from "./kept.js" */
 /** @import {Joined, Target} from "./send.js" */
 
 /** The most characters of a message that a notice quotes. */
 const MAX_QUOTED = 24;
-/** The most undelivered messages that the page keeps. */
-const MAX_KEPT = 100;
 
 const body = /** @type {HTMLInputElement} */ (find("#body"));
 const to = /** @type {HTMLSelectElement} */ (find("#to"));
@@ -40,20 +41,6 @@ function quote(text) {
   return `“${characters.slice(0, MAX_QUOTED).join("")}${characters.length > MAX_QUOTED ? "…" : ""}”`;
 }
 
-/** Keeps an undelivered text as a button, which swaps it with the text in the form.
- * @type {(text: string) => void} */
-function keep(text) {
-  const button = make("button", { type: "button", title: "Put this text back into the form" }, text);
-  button.addEventListener("click", () => {
-    button.remove();
-    if (body.value) keep(body.value);
-    body.value = text;
-    body.focus();
-  });
-  find("#unsent").append(button);
-  if (find("#unsent").children.length > MAX_KEPT) find("#unsent button").remove();
-}
-
 /** Shows a failure as a notice, and as an event, which the next failure does not replace.
  * @type {(error: Error) => void} */
 function report(error) {
@@ -72,17 +59,32 @@ async function waitToSend(text, chosen, earlier) {
   return [joined, await reach(chosen, since)];
 }
 
-/** Sends a message, and tells what became of it. It throws if the message will never be committed.
- * @type {(text: string, chosen?: number) => Promise<void>} */
-async function submit(text, chosen) {
+/** Tells what became of a message that was not acknowledged. It throws unless the message is committed.
+ * @type {(text: string, attempt: Attempt) => Promise<void>} */
+async function tellOutcome(text, attempt) {
+  const outcome = await findOutcome(attempt);
+  const reminder = `This page got no acknowledgement from replica ${attempt.replica}`;
+  if (outcome === "lost") throw new Error(`${quote(text)} is lost: the leader's log lacks it. ${reminder}`);
+  if (outcome === "unknown") throw new Error(`it is unknown whether ${quote(text)} is committed. ${reminder}`);
+  const news = `${quote(text)} is committed after all. ${reminder}.`;
+  tell(news);
+  addEvent("outcome", news);
+}
+
+/** Sends a message, and tells what became of it. It throws unless the message is committed.
+ * @type {(message: OpenMessage, chosen?: number) => Promise<void>} */
+async function submit(message, chosen) {
+  const { text } = message;
   const [quoted, submittedAt, number] = [quote(text), performance.now(), ++lastNumber];
   const earlier = lastWaits.get(chosen);
   const sending = waitToSend(text, chosen, earlier).then(([joined, target]) => {
-    const key = `${joined.session_id}/${number}`;
-    return { joined, target, key, response: send(target, joined, text, key) };
+    const attempt = { replica: target.id, joined, key: `${joined.session_id}/${number}`, token };
+    message.attempt = attempt;
+    keepOpen(message);
+    return { joined, target, attempt, response: send(target, joined, text, attempt.key) };
   });
   lastWaits.set(chosen, Promise.allSettled([earlier, sending]).then(() => {}));
-  const { joined, target, key, response } = await sending.catch((error) => {
+  const { joined, target, attempt, response } = await sending.catch((error) => {
     const why = `${quoted} was not sent: ${error.message}`;
     throw error instanceof PassingError ? new PassingError(why, error.holds) : new Error(why);
   });
@@ -95,21 +97,38 @@ async function submit(text, chosen) {
   }
   if (status !== 504) throw new Error(`replica ${target.id} rejected ${quoted}: ${detail}`);
   report(new Error(`replica ${target.id} did not acknowledge ${quoted}. Such an entry may be committed later, or discarded`));
-  const outcome = await findOutcome(target.id, joined, key);
-  const reminder = `Replica ${target.id} never acknowledged it`;
-  if (outcome === "lost") throw new Error(`${quoted} is lost: the leader's log lacks it. ${reminder}`);
-  if (outcome === "unknown") return;
-  const news = `${quoted} is committed after all. ${reminder}.`;
-  tell(news);
-  addEvent("outcome", news);
+  await tellOutcome(text, attempt);
+}
+
+/** Tells what became of a message that was open during a reload. It throws unless the message is committed.
+ * @type {(message: OpenMessage) => Promise<void>} */
+async function resume({ text, attempt }) {
+  if (!attempt) throw new Error(`${quote(text)} was not sent: the page was reloaded while it waited`);
+  await tellOutcome(text, attempt);
+}
+
+/** Keeps the text of a message, unless `delivery` succeeds.
+ * @type {(message: OpenMessage, delivery: Promise<void>) => void} */
+function track(message, delivery) {
+  delivery.then(
+    () => forget(message),
+    (error) => {
+      keepUndelivered(message);
+      report(error);
+    },
+  );
+}
+
+/** Takes up the messages that a reload has interrupted, unless that is done.
+ * @type {() => void} */
+export function resumeMessages() {
+  for (const message of interrupted.splice(0)) track(message, resume(message));
 }
 
 find("#chat").addEventListener("submit", (event) => {
   event.preventDefault();
-  const text = body.value;
+  const message = { text: body.value };
+  keepOpen(message);
   body.value = "";
-  submit(text, to.value ? Number(to.value) : undefined).catch((error) => {
-    keep(text);
-    report(error);
-  });
+  track(message, submit(message, to.value ? Number(to.value) : undefined));
 });

@@ -18,7 +18,16 @@ export const state = {
   cluster: { replicas: [], leader: null, joining: null, election_timeout_ms: [0, 0], is_slow: false, events: [] },
   /** @type {Record<number, string>} */
   names: {},
+  /** Why the last poll has failed, if it has.
+   * @type {Error | undefined} */
+  failure: undefined,
 };
+
+/** The secret from the page's address. Each run of the launcher has its own. */
+export const token = location.hash.slice(1);
+
+/** The launcher has refused a request as invalid, so repeating it cannot help. */
+export class InvalidRequest extends Error {}
 
 /** Whether each passing cause of a refusal is still there.
  * @type {Record<string, (() => boolean) | undefined>} */
@@ -26,6 +35,10 @@ const OBSTACLES = {
   "no-leader": () => state.cluster.leader === null,
   joining: () => state.cluster.joining !== null,
 };
+
+/** Turns the failure of a poll into an error that holds until a poll succeeds.
+ * @type {(failure: Error) => PassingError} */
+export const disconnection = (failure) => new PassingError(failure.message, () => state.failure !== undefined);
 
 /** @type {(one: Replica, other: Replica) => boolean} */
 export function areLinked(one, other) {
@@ -51,13 +64,14 @@ export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 export async function ask(path, body) {
   const response = await fetch(path, {
     method: body ? "POST" : "GET",
-    headers: { authorization: `Bearer ${location.hash.slice(1)}` },
+    headers: { authorization: `Bearer ${token}` },
     body: body && JSON.stringify(body),
   }).catch(() => {
     throw new Error("telegraft cluster does not respond: it may have been stopped");
   });
   const answer = await response.json();
   if (response.ok) return answer;
+  if (response.status === 400) throw new InvalidRequest(answer.detail);
   const holds = OBSTACLES[answer.obstacle];
   throw holds ? new PassingError(answer.detail, holds) : new Error(answer.detail);
 }

@@ -40,6 +40,12 @@ pub(super) enum Error {
     NoLeader,
     #[error("{}", .0.problem().map_or_else(|| .0.to_string(), |problem| problem.detail))]
     Request(#[from] AskError),
+    /// Another attempt with the same names would fail too.
+    #[error("cannot create the {resource}: {detail}")]
+    Invalid {
+        resource: &'static str,
+        detail: String,
+    },
     #[error("the leader's response has no id")]
     NoId,
 }
@@ -90,7 +96,7 @@ pub(super) async fn find_user(url: &str, name: &str) -> Result<u64, Error> {
 async fn create_or_find(
     client: &ReplicaClient,
     url: &str,
-    resource: &str,
+    resource: &'static str,
     name: &str,
     description: Value,
 ) -> Result<u64, Error> {
@@ -99,6 +105,10 @@ async fn create_or_find(
     let by_name = path_by_name(resource, name);
     let response = match client.send(Method::POST, url, &path, Some(body)).await {
         Err(conflict) if conflict.status() == Some(409) => client.get(url, &by_name).await?,
+        Err(invalid) if invalid.status() == Some(400) => {
+            let detail = Error::from(invalid).to_string();
+            return Err(Error::Invalid { resource, detail });
+        }
         created => created?,
     };
     id_in(&response, resource)

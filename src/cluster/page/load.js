@@ -1,15 +1,24 @@
 // A light load from this page, and its chart.
 
-import { state } from "./cluster.js";
+import { sleep, state } from "./cluster.js";
 import { find, grouped, shape, write } from "./dom.js";
+import { addEvent } from "./events.js";
 import { complain, tell } from "./notice.js";
 import { join, reach, send } from "./send.js";
+
+/** @import {Joined} from "./send.js" */
+
+/** The load from one start to its stop. `open` counts the sends that wait for a leader or a response, and `sent` those
+ * of them that have left the page. `timedOut` counts the sends with an unknown outcome since the last acknowledgement.
+ * @typedef {{joined: Joined, timers: number[], open: number, sent: number, timedOut: number}} Run */
 
 /** Sends are due in bursts: 100 a second in all. */
 const BURST = 5;
 const BURST_MS = 50;
 /** The most sends that wait for a leader or an answer. Further ones are left out. */
 const MAX_OPEN = 500;
+/** How long the last sends may take after a stop before they count as unacknowledged. */
+const LAST_RESPONSE_MS = 500;
 /** The time of one point of the chart, and of the whole chart. */
 const POINT_MS = 500;
 const CHART_MS = 60_000;
@@ -20,23 +29,36 @@ let points = [];
 /** The response times since the last point.
  * @type {number[]} */
 let times = [];
-let open = 0;
-/** @type {number[]} */
-let timers = [];
+/** @type {Run | undefined} */
+let running;
+
+/** A send that fails shows as a lower rate.
+ * @type {(run: Run) => Promise<void>} */
+async function sendOne(run) {
+  const due = performance.now();
+  const leader = await reach().catch(() => undefined);
+  // The load may have been stopped while the send waited for a leader.
+  if (!leader || run !== running) return;
+  run.sent++;
+  const { status } = await send(leader, run.joined, "a message of the load");
+  run.sent--;
+  if (status === 504) run.timedOut++;
+  if (status >= 400) return;
+  // Once an entry is committed, all earlier ones are committed or lost.
+  run.timedOut = 0;
+  if (run === running) times.push(performance.now() - due);
+}
 
 /** @type {() => Promise<void>} */
 async function start() {
   const joined = await join("load", "load");
-  if (timers.length > 0) return;
+  if (running) return;
+  /** @type {Run} */
+  const run = { joined, timers: [], open: 0, sent: 0, timedOut: 0 };
   const burst = () => {
-    for (let nth = 0; nth < BURST && open < MAX_OPEN; nth++) {
-      const due = performance.now();
-      open++;
-      // A send that fails shows as a lower rate.
-      reach()
-        .then((leader) => send(leader, joined, "a message of the load"))
-        .then(({ status }) => status < 400 && times.push(performance.now() - due), () => {})
-        .finally(() => open--);
+    for (let nth = 0; nth < BURST && run.open < MAX_OPEN; nth++) {
+      run.open++;
+      sendOne(run).finally(() => run.open--);
     }
   };
   let last = performance.now();
@@ -47,12 +69,26 @@ async function start() {
     [last, times] = [at, []];
   };
   times = [];
-  timers = [setInterval(burst, BURST_MS), setInterval(point, POINT_MS)];
+  run.timers = [setInterval(burst, BURST_MS), setInterval(point, POINT_MS)];
+  running = run;
 }
 
 /** @type {() => void} */
 export function stop() {
-  timers.splice(0).forEach((timer) => clearInterval(timer));
+  running?.timers.forEach((timer) => clearInterval(timer));
+  running = undefined;
+}
+
+/** Stops the load, and says if replicas may still commit some of its sends.
+ * @type {(run: Run) => Promise<void>} */
+async function stopAndTell(run) {
+  stop();
+  await sleep(LAST_RESPONSE_MS);
+  const unacknowledged = run.sent + run.timedOut;
+  if (unacknowledged === 0) return;
+  const news = `The load has stopped. Unacknowledged sends that the replicas may still commit: ${grouped(unacknowledged)}.`;
+  tell(news);
+  addEvent("outcome", news);
 }
 
 /** Returns 1, 2 or 5 times a power of ten, at least `value`.
@@ -95,9 +131,8 @@ export function drawChart() {
     shape("text", { x: 0, y: height - 2 }, `a minute ago${faults.length > 0 ? "; dashed lines are faults" : ""}`),
     shape("text", { class: "end", x: width, y: height - 2 }, "now"),
   );
-  const isOn = timers.length > 0;
-  write(find("#load"), isOn ? "Stop load" : "Start load");
-  write(find("#rates"), isOn ? "at 100 sends/s" : "is off");
+  write(find("#load"), running ? "Stop load" : "Start load");
+  write(find("#rates"), running ? "at 100 sends/s" : "is off");
 }
 
-find("#load").addEventListener("click", () => (timers.length > 0 ? stop() : start().then(() => tell(), complain)));
+find("#load").addEventListener("click", () => (running ? stopAndTell(running) : start().then(() => tell(), complain)));

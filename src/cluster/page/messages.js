@@ -45,23 +45,25 @@ function append(list, own, message) {
   if (own.items.push(item) > MAX_SHOWN) own.items.shift()?.element.remove();
 }
 
-/** The reads are local, so the list shows what that replica has.
- * @type {(list: HTMLElement, own: Shown, replica: Replica) => void} */
-function subscribe(list, own, replica) {
-  const request = { op: "subscribe", room_id: own.room, after: own.after, consistency: "local" };
+/** Subscribes to the room, or reads it once. Both are local, so the list shows what that replica has.
+ * @type {(op: "subscribe" | "read", list: HTMLElement, own: Shown, replica: Replica) => void} */
+function fetchMessages(op, list, own, replica) {
+  const request = { op, room_id: own.room, after: own.after, consistency: "local" };
   own.end = socketTo(replica)?.request(request, (answer) => {
+    if (op === "read" || answer.status !== 200) {
+      own.end?.();
+      own.end = undefined;
+    }
+    // A replica refuses subscriptions while it reaches no leader or is behind, but it still serves local reads.
+    if (op === "subscribe" && answer.status === 503) return fetchMessages("read", list, own, replica);
     for (const message of answer.messages ?? []) {
       append(list, own, message);
       own.after = message.seq;
     }
     own.refusal = answer.detail;
-    // Without a place to go on from, the next subscription begins with the newest messages.
+    // Without a place to go on from, the next request begins with the newest messages.
     if (answer.status === 200) own.after ??= 0;
     if (answer.status === 410) own.after = undefined;
-    if (answer.status !== 200) {
-      own.end?.();
-      own.end = undefined;
-    }
   });
 }
 
@@ -91,7 +93,7 @@ export function drawMessages(box, replica) {
     list.replaceChildren();
   }
   own.applied = applied;
-  if (!own.end && room !== undefined && applied > 0) subscribe(list, own, replica);
+  if (!own.end && room !== undefined && applied > 0) fetchMessages("subscribe", list, own, replica);
   for (const item of own.items) label(list, own, item);
   write(find("p", box), whyEmpty(own, replica));
 }

@@ -46,7 +46,7 @@ const SCRIPT_TYPE: &str = "text/javascript; charset=utf-8";
 const STYLE_TYPE: &str = "text/css; charset=utf-8";
 
 /// The paths of the files, with their types and contents.
-const FILES: [(&str, &str, &str); 18] = [
+const FILES: [(&str, &str, &str); 19] = [
     ("/", "text/html; charset=utf-8", include_str!("index.html")),
     ("/colours.css", STYLE_TYPE, COLOURS),
     ("/page.css", STYLE_TYPE, include_str!("page.css")),
@@ -55,6 +55,7 @@ const FILES: [(&str, &str, &str); 18] = [
     ("/cluster.js", SCRIPT_TYPE, include_str!("cluster.js")),
     ("/dom.js", SCRIPT_TYPE, include_str!("dom.js")),
     ("/events.js", SCRIPT_TYPE, include_str!("events.js")),
+    ("/kept.js", SCRIPT_TYPE, include_str!("kept.js")),
     ("/links.js", SCRIPT_TYPE, include_str!("links.js")),
     ("/load.js", SCRIPT_TYPE, include_str!("load.js")),
     ("/logs.js", SCRIPT_TYPE, include_str!("logs.js")),
@@ -102,7 +103,9 @@ impl Error {
             Error::ForeignOrigin => StatusCode::FORBIDDEN,
             Error::Token => StatusCode::UNAUTHORIZED,
             Error::NotFound => StatusCode::NOT_FOUND,
-            Error::Unreadable(_) => StatusCode::BAD_REQUEST,
+            Error::Unreadable(_) | Error::Join(join::Error::Invalid { .. }) => {
+                StatusCode::BAD_REQUEST
+            }
             Error::Busy => StatusCode::SERVICE_UNAVAILABLE,
             Error::Action(_) | Error::Join(_) => StatusCode::CONFLICT,
         }

@@ -1,12 +1,12 @@
 // Polls the launcher, and draws everything that it reports.
 
-import { drawTargets } from "./chat.js";
-import { ask, countReached, order, sleep, state, votersOf } from "./cluster.js";
+import { drawTargets, resumeMessages } from "./chat.js";
+import { ask, countReached, disconnection, order, sleep, state, votersOf } from "./cluster.js";
 import { find, write } from "./dom.js";
 import { drawEvents } from "./events.js";
 import { drawLinks } from "./links.js";
 import { drawChart, stop } from "./load.js";
-import { PassingError, complain, hideOutdatedNotice } from "./notice.js";
+import { complain, hideOutdatedNotice } from "./notice.js";
 import { drawReplicas } from "./replicas.js";
 import { seekRoom } from "./room.js";
 
@@ -42,25 +42,27 @@ function draw({ replicas, events, is_slow }, summary) {
   drawReplicas(replicas);
   drawLinks(replicas);
   drawEvents(events);
+  // This may add events, which are newer than the launcher's.
+  resumeMessages();
   drawChart();
 }
 
 /** @type {() => Promise<never>} */
 async function poll() {
-  for (let hasFailed = false; ; await sleep(hasFailed ? 1000 : POLL_MS)) {
+  for (; ; await sleep(state.failure ? 1000 : POLL_MS)) {
     try {
       Object.assign(state, await ask("/state"));
-      hasFailed = false;
+      state.failure = undefined;
       hideOutdatedNotice();
       seekRoom();
       draw(state.cluster, summarize(state.cluster));
     } catch (error) {
-      hasFailed = true;
+      state.failure = /** @type {Error} */ (error);
       stop();
       // The last known state may be false by now.
       state.cluster = { ...state.cluster, replicas: [], leader: null, joining: null };
       draw(state.cluster, "Not connected.");
-      complain(new PassingError(/** @type {Error} */ (error).message, () => hasFailed));
+      complain(disconnection(state.failure));
     }
   }
 }

@@ -1,6 +1,6 @@
 // The user's name and room, which survive a reload, and their ids.
 
-import { ask, state } from "./cluster.js";
+import { InvalidRequest, ask, state } from "./cluster.js";
 import { find } from "./dom.js";
 import { complain, tell } from "./notice.js";
 import { join } from "./send.js";
@@ -13,7 +13,7 @@ for (const field of [userField, roomField]) field.value = sessionStorage.getItem
 /** The room that the lists show. Its `id` is missing while no replica is known to have the room.
  * @type {{name: string, id?: number, isSought?: boolean}} */
 let room = { name: roomField.value };
-/** The names that the user has chosen, and the attempt to join with them, unless that has failed.
+/** The names that the user has chosen, and the attempt to join with them, unless that has failed and may be repeated.
  * @type {{user: string, joined?: Promise<Joined>}} */
 let member = { user: userField.value };
 
@@ -39,7 +39,8 @@ async function joinChosenRoom() {
     chosenRoom.id = joined.room_id;
     return joined;
   } catch (error) {
-    chosenMember.joined = undefined;
+    // Each attempt may add entries to the log, so invalid names get only one.
+    if (!(error instanceof InvalidRequest)) chosenMember.joined = undefined;
     throw error;
   }
 }
@@ -47,8 +48,12 @@ async function joinChosenRoom() {
 /** Joins the room once there is a leader. Until then, the replicas may know its id already. Call it after each poll.
  * @type {() => void} */
 export function seekRoom() {
-  // A failure needs no notice: the lists say that the room is missing, and the next poll tries again.
-  if (!member.joined && state.cluster.leader !== null) joinChosenRoom().catch(() => {});
+  if (!member.joined && state.cluster.leader !== null) {
+    joinChosenRoom().catch((error) => {
+      // Other failures need no notice: the lists say that the room is missing, and the next poll tries again.
+      if (error instanceof InvalidRequest) complain(error);
+    });
+  }
   const sought = room;
   if (sought.id !== undefined || sought.isSought) return;
   sought.isSought = true;

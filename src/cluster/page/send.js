@@ -1,6 +1,6 @@
 // Joins a room and sends messages, for the chat and for the load.
 
-import { areLinked, ask, sleep, state } from "./cluster.js";
+import { areLinked, ask, disconnection, sleep, state } from "./cluster.js";
 import { PassingError } from "./notice.js";
 import { socketTo } from "./sockets.js";
 
@@ -28,11 +28,11 @@ export function readyTarget(chosen) {
 /** Waits until the chosen replica, or else the leader, can take a send. The time limit counts from `since`.
  * @type {(chosen?: number, since?: number) => Promise<Target>} */
 export async function reach(chosen, since = performance.now()) {
-  const until = since + TIMEOUT_MS + state.cluster.election_timeout_ms[1];
   for (; ; await sleep(50)) {
+    if (state.failure) throw disconnection(state.failure);
     const target = readyTarget(chosen);
     if (target) return target;
-    if (performance.now() >= until) break;
+    if (performance.now() >= since + TIMEOUT_MS + state.cluster.election_timeout_ms[1]) break;
   }
   const noLeader = "there is no leader. A majority must be up and connected";
   const why = chosen === undefined ? noLeader : `replica ${chosen} is not running, or cannot reach a leader`;
