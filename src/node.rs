@@ -37,9 +37,11 @@ Examples:
       --peer-listen 127.0.0.1:9351 --peers 1=127.0.0.1:9351 \\
       --data-dir data/single --bootstrap
 
-  Join a running cluster. `telegraft admin add` then makes the replica a member:
+  Join a running cluster:
     telegraft node --id 4 --listen 127.0.0.1:8354 --peer-listen 127.0.0.1:9354 \\
       --data-dir data/node-4 --join 127.0.0.1:8351
+  and make the replica a member, from another terminal:
+    telegraft admin add 4 --peer 127.0.0.1:9354 --target 127.0.0.1:8351
 
   Run the first of three replicas. Start the others in the same way, each with
   its own id, ports and directory:
@@ -129,8 +131,9 @@ pub(crate) struct Args {
     advertise_url: Option<String>,
     /// Origins that may write or open a WebSocket, such as `http://localhost:8000`.
     ///
-    /// The replica rejects all other origins except its own. A page behind a reverse proxy needs an entry; clients that send no
-    /// `Origin` header do not.
+    /// A replica rejects all other origins except its own, so a page behind a reverse proxy needs an entry. On loopback without
+    /// --certs, it also rejects a `Host` header with an unknown name. An entry admits its name: list the one that your proxy
+    /// sends, such as `http://replicas` for nginx's `upstream replicas`.
     #[arg(long, value_name = "ORIGIN,…", help_heading = heading::NETWORK, value_delimiter = ',')]
     allow_origin: Vec<Origin>,
     /// Dedicated HTTP threads [default: depends on the core count].
@@ -229,10 +232,10 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         node::run(env, settings, options, shutdown).await.map_err(|error| match error {
             NodeError::Log(LogError::CutShort { .. }) => Failure::failed(format!(
                 "{error}. Copy the directory again. Without a better copy, the other replicas must continue without this one: \
-                 `telegraft admin replace {id}` gives them a new one. If there is no other replica, use `telegraft recover`"
+                 `telegraft admin replace {id} --target URL` gives them a new one. If there is no other replica, use `telegraft recover`"
             )),
             NodeError::Log(LogError::Corrupt { .. }) => Failure::failed(format!(
-                "{error}. The other replicas must continue without this one: `telegraft admin replace {id}` gives them a new one"
+                "{error}. The other replicas must continue without this one: `telegraft admin replace {id} --target URL` gives them a new one"
             )),
             other => other.into(),
         })
@@ -269,7 +272,7 @@ fn check_urls_in_peers(args: &Args) -> Result<(), Failure> {
     for (id, address) in urls {
         tracing::warn!(
             "{mistake}. If `telegraft admin status` shows a URL as the peer address of replica \
-             {id}, also run `telegraft admin move {id} --peer {address}`"
+             {id}, also run `telegraft admin move {id} --peer {address} --target URL`"
         );
     }
     Ok(())

@@ -16,7 +16,8 @@ Examples:
   Make it the only member of its cluster:
     telegraft recover --data-dir data/node-1 --yes
 
-Then start the replica as before, and add new ones with `telegraft admin add`.";
+Then start the replica as before, and add new ones with
+`telegraft admin add --target URL`.";
 
 /// Recover from a permanent loss of quorum, using one surviving replica.
 ///

@@ -12,6 +12,7 @@ use telegraft_formats::workload::units::parse_duration;
 use super::change::{Change, Retry};
 use super::make_change;
 use super::remote::{Remote, RequestError};
+use super::target::TargetOptions;
 use crate::exit::Failure;
 use crate::runtime;
 
@@ -63,6 +64,7 @@ impl NewReplica {
 /// Refuses an id or an address that a member already has, except the address of `replaced`. A
 /// learner with the same id and address passes, so that an interrupted command can be repeated.
 pub(crate) fn check_conflicts(
+    target: &TargetOptions,
     status: &NodeStatus,
     id: u64,
     peer: &str,
@@ -74,14 +76,14 @@ pub(crate) fn check_conflicts(
             format!("replica {id} is already a voter: a new replica needs a new ID")
         } else if other == id && member.peer != peer {
             format!(
-                "replica {id} is a learner at {}: a new replica needs a new ID. To correct the address of this one: \
-                 telegraft admin move {id} --peer {peer}",
-                member.peer
+                "replica {id} is a learner at {}: a new replica needs a new ID. To correct the address of this one: {}",
+                member.peer,
+                target.command(&format!("move {id} --peer {peer}"))
             )
         } else if other != id && member.peer == peer && replaced != Some(other) {
             format!(
-                "replica {other} has this address. If replica {id} replaces it: telegraft admin replace {other} \
-                 --with {id} --peer {peer}"
+                "replica {other} has this address. If replica {id} replaces it: {}",
+                target.command(&format!("replace {other} --with {id} --peer {peer}"))
             )
         } else {
             continue;
@@ -95,6 +97,7 @@ pub(crate) fn check_conflicts(
 /// one. Returns the success message.
 pub(crate) async fn add(
     remote: &Remote,
+    target: &TargetOptions,
     status: &NodeStatus,
     id: Option<u64>,
     new: &NewReplica,
@@ -104,13 +107,14 @@ pub(crate) async fn add(
         return Err(Failure::failed("the members of this system cannot change"));
     };
     let peer = new.address(status, id)?;
-    check_conflicts(status, id, &peer, replaced)?;
+    check_conflicts(target, status, id, &peer, replaced)?;
     let old = replaced.map(|old| super::member(status, old)).transpose()?;
     let added = make_change(remote, Change::add_learner(id, peer.clone())).await;
     added.map_err(|reason| match old {
         Some(old) if old.peer == peer && reason.is("change-refused") => Failure::failed(format!(
-            "{reason}. Stop replica {0} first. If it is stopped, run `telegraft admin remove {0}`, and then add the new one",
-            old.id
+            "{reason}. Stop replica {} first. If it is stopped, run `{}`, and then add the new one",
+            old.id,
+            target.command(&format!("remove {}", old.id))
         )),
         _ if reason.is("id-taken") => lost_race(&reason),
         _ => reason.into(),
@@ -134,11 +138,18 @@ pub(crate) async fn add(
         _ => reason.to_string(),
     };
     let resume_advice = match replaced {
-        Some(old) => format!("To continue later: telegraft admin replace {old} --with {id}"),
-        None => format!("To promote it later: telegraft admin promote {id}"),
+        Some(old) => format!(
+            "To continue later: {}",
+            target.command(&format!("replace {old} --with {id}"))
+        ),
+        None => format!(
+            "To promote it later: {}",
+            target.command(&format!("promote {id}"))
+        ),
     };
     let learner_advice = format!(
-        "Replica {id} stays a learner. {resume_advice}. To remove it: telegraft admin remove {id}"
+        "Replica {id} stays a learner.\n{resume_advice}\nTo remove it: {}",
+        target.command(&format!("remove {id}"))
     );
     let voter = MemberWanted {
         peer: peer.clone(),

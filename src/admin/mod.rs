@@ -5,6 +5,7 @@ mod digest;
 mod join;
 mod remote;
 mod table;
+mod target;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -15,6 +16,7 @@ use digest::Comparison;
 pub(crate) use remote::{Remote, RequestError};
 use serde::Serialize;
 use table::Members;
+pub(crate) use target::TargetOptions;
 use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::http::api::MemberWanted;
 use telegraft_cluster::http::{MemberStatus, NodeStatus};
@@ -30,13 +32,16 @@ use crate::{certs, output, runtime};
 /// How long the replicas take to try a new address, and to show the outcome in their status.
 const REDIAL_TIME: Duration = Duration::from_millis(700);
 
+/// The first replica of the first local cluster.
+const DEFAULT_TARGET: &str = "http://127.0.0.1:8351";
+
 const EXAMPLES: &str = "\
 Examples:
   Show the replicas of a cluster:
     telegraft admin status --target 127.0.0.1:8351
 
   Add a replica to a cluster that runs with `telegraft cluster`:
-    telegraft admin add
+    telegraft admin add --target 127.0.0.1:8351
 
   Add a fourth replica to any other cluster. Start it in one terminal:
     telegraft node --id 4 --listen 127.0.0.1:8354 --peer-listen 127.0.0.1:9354 \\
@@ -49,7 +54,7 @@ Examples:
       --target 127.0.0.1:8351
 
   Tell the cluster that replica 2 has a new peer address:
-    telegraft admin move 2 --peer 127.0.0.1:9452
+    telegraft admin move 2 --peer 127.0.0.1:9452 --target 127.0.0.1:8351
 
 Any replica can be the target: it forwards changes to the leader.";
 
@@ -62,9 +67,11 @@ Any replica can be the target: it forwards changes to the leader.";
 pub(crate) struct Args {
     #[command(subcommand)]
     command: Command,
-    /// Replicas to contact. One member that knows the leader is enough.
+    /// Replicas to contact; required to change the members.
+    ///
+    /// One member that knows the leader is enough. For `status`, `digest` and `transfer`, the default is 127.0.0.1:8351.
     #[arg(long, value_name = "URL,…", global = true, help_heading = heading::CLUSTER)]
-    #[arg(value_delimiter = ',', value_parser = parse_target, default_value = "127.0.0.1:8351")]
+    #[arg(value_delimiter = ',', value_parser = parse_target)]
     target: Vec<String>,
     /// Use TLS and the admin-token in this directory, from `telegraft certs`.
     #[arg(long, value_name = "DIR", help_heading = heading::CLUSTER, global = true)]
@@ -150,26 +157,51 @@ enum Command {
     },
 }
 
+impl Command {
+    fn changes_members(&self) -> bool {
+        !matches!(
+            self,
+            Command::Status | Command::Digest | Command::Transfer { .. }
+        )
+    }
+}
+
 fn id_parser() -> clap::builder::RangedU64ValueParser {
     clap::value_parser!(u64).range(1..1 << 53)
 }
 
-pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
-    let remote = Remote::new(certs::targets(
-        args.target,
-        args.certs.as_deref(),
-        Right::Admin,
-    )?);
-    let result = runtime::launcher()?.block_on(execute(args.command, &remote, args.format));
+pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
+    if args.target.is_empty() {
+        // The default port belongs to whichever local cluster started first.
+        if args.command.changes_members() {
+            return Err(Failure::usage(
+                "--target is missing: a change of members must name its cluster. Give the URL of any replica, \
+                 as `telegraft cluster` prints it",
+            ));
+        }
+        args.target.push(DEFAULT_TARGET.to_owned());
+    }
+    let certs = args.certs.as_deref();
+    let urls = certs::targets(args.target, certs, Right::Admin)?;
+    let target = TargetOptions::new(&urls, certs);
+    let remote = Remote::new(urls);
+    let result =
+        runtime::launcher()?.block_on(execute(args.command, &remote, &target, args.format));
     result.map_err(|failure| match failure {
         Failure::Request(error) if error.is("no-leader") => Failure::failed(format!(
-            "{error}\n`telegraft admin status` shows which replicas are missing."
+            "{error}\n`{}` shows which replicas are missing.",
+            target.command("status")
         )),
         other => other,
     })
 }
 
-async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Exit, Failure> {
+async fn execute(
+    command: Command,
+    remote: &Remote,
+    target: &TargetOptions,
+    format: Format,
+) -> Result<Exit, Failure> {
     let before = remote.status().await.map_err(|error| match error {
         RequestError::Unreachable(_) => Failure::failed(format!(
             "{error}\nIf another replica is running, pass its URL with --target."
@@ -202,12 +234,12 @@ async fn execute(command: Command, remote: &Remote, format: Format) -> Result<Ex
                 status.id
             )));
         }
-        Command::Add { id, new } => join::add(remote, status, id, &new, None).await?,
+        Command::Add { id, new } => join::add(remote, target, status, id, &new, None).await?,
         Command::Replace { old, with, new } => {
-            join::add(remote, status, with, &new, Some(old)).await?
+            join::add(remote, target, status, with, &new, Some(old)).await?
         }
         Command::AddLearner { id, peer } => {
-            join::check_conflicts(status, id, &peer, None)?;
+            join::check_conflicts(target, status, id, &peer, None)?;
             make_change(remote, Change::add_learner(id, peer)).await?;
             format!("Replica {id} is a learner.")
         }

@@ -19,6 +19,7 @@ use telegraft_cluster::tls::{ClientCerts, ReplicaCerts, Right};
 use telegraft_formats::settings::check_delays;
 use tokio::sync::{mpsc, watch};
 
+use crate::admin::TargetOptions;
 use crate::args::{self, Format};
 use crate::conditions::ConditionArgs;
 use crate::exit::{Exit, Failure};
@@ -26,7 +27,7 @@ use crate::help::heading;
 use crate::options::TuningOptions;
 use crate::retention::RetentionArgs;
 use crate::runtime::{self, Interrupts};
-use crate::{output, tracing_setup};
+use crate::tracing_setup;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -41,9 +42,10 @@ Examples:
     curl -s http://127.0.0.1:8351/v1/users \\
       -H 'content-type: application/json' -d '{\"name\":\"ada\"}'
 
-  Add a fourth replica from there, and remove it again:
-    telegraft admin add
-    telegraft admin remove 4
+  Add a fourth replica from there, and remove it again. Use the --target that
+  the cluster prints:
+    telegraft admin add --target 127.0.0.1:8351
+    telegraft admin remove 4 --target 127.0.0.1:8351
 
   Keep the data, and continue with it the next time:
     telegraft cluster --data-dir data
@@ -104,8 +106,9 @@ pub(crate) struct Args {
     base_port: u16,
     /// Origins that may write or open a WebSocket, such as `http://localhost:8000`.
     ///
-    /// Replicas reject all other origins except their own. A page behind a reverse proxy needs an entry; clients that send no
-    /// `Origin` header do not.
+    /// A replica rejects all other origins except its own, so a page behind a reverse proxy needs an entry. On loopback without
+    /// --certs, it also rejects a `Host` header with an unknown name. An entry admits its name: list the one that your proxy
+    /// sends, such as `http://replicas` for nginx's `upstream replicas`.
     #[arg(long, value_name = "ORIGIN,…", help_heading = heading::CLUSTER, value_delimiter = ',')]
     allow_origin: Vec<Origin>,
     /// Require TLS and a client token, using the files from `telegraft certs`.
@@ -202,19 +205,22 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     running.retain(|replica| !absent.contains_key(&replica.id));
     let printed = print_header(args.format).and_then(|()| print(&running, args.format));
     printed.map_err(Failure::io("print the replicas"))?;
+    let urls: Vec<String> = running.iter().map(|replica| replica.url.clone()).collect();
+    let target = TargetOptions::new(&urls, args.certs.as_deref());
     for (id, exit_reason) in &absent {
         say!("telegraft: {exit_reason}");
-        say!("{}", replacement_advice(*id, &running, args));
+        say!("{}", replacement_advice(*id, &target));
         // Release the process, or its exit status would fail the cluster's stop.
         cluster.kill(*id).await?;
     }
     if !cluster.retired_at_start().is_empty() {
-        say!("{}", retirement_notice(&cluster, &running, args));
+        say!("{}", retirement_notice(&cluster, &target));
     }
     if let Some(page) = &page {
         say!("Page: {}", page.address());
     }
     if !args.quiet {
+        say!("For `telegraft admin`, use {target}");
         say!("Ctrl-C stops the cluster.");
         if args.data_dir.is_none() {
             say!("Its messages are deleted then. To keep them, start it with --data-dir DIR.");
@@ -235,7 +241,6 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         let Some(page) = page else {
             return std::future::pending().await;
         };
-        let urls: Vec<String> = running.iter().map(|replica| replica.url.clone()).collect();
         let names = Names::load(&data_dir, &urls).await;
         page.serve(actions, view, names).await
     };
@@ -256,15 +261,15 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
 }
 
 /// Says how to replace a replica that has not started.
-fn replacement_advice(id: u64, running: &[Replica], args: &Args) -> String {
-    let command = admin_command(&format!("replace {id}"), running, args);
+fn replacement_advice(id: u64, target: &TargetOptions) -> String {
+    let command = target.command(&format!("replace {id}"));
     format!(
         "⚠ The cluster runs without replica {id}, and has left its files as they are. To replace it, run in another terminal:\n  {command}"
     )
 }
 
 /// Names the replicas that the start has retired, and says how to add new ones.
-fn retirement_notice(cluster: &LocalCluster, running: &[Replica], args: &Args) -> String {
+fn retirement_notice(cluster: &LocalCluster, target: &TargetOptions) -> String {
     let ids: Vec<String> = cluster
         .retired_at_start()
         .iter()
@@ -274,18 +279,8 @@ fn retirement_notice(cluster: &LocalCluster, running: &[Replica], args: &Args) -
         "These replicas are not members any more, and will not be started again: {}. Any files that they left are kept. \
          For each new replica, run in another terminal:\n  {}",
         ids.join(", "),
-        admin_command("add", running, args)
+        target.command("add")
     )
-}
-
-/// Returns an `admin` command for the `running` replicas. Its default target may be a replica that does not run.
-fn admin_command(action: &str, running: &[Replica], args: &Args) -> String {
-    let urls: Vec<&str> = running.iter().map(|replica| replica.url.as_str()).collect();
-    let mut command = format!("telegraft admin {action} --target {}", urls.join(","));
-    if let Some(directory) = &args.certs {
-        command += &format!(" --certs {}", output::shell_word(directory));
-    }
-    command
 }
 
 fn print_header(format: Format) -> io::Result<()> {

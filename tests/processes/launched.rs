@@ -28,9 +28,14 @@ impl Launched {
 
     /// Starts a cluster that began with three replicas, and that prints `count` running ones.
     pub(crate) async fn start_replicas(count: usize, more: &[&str], stderr: Stdio) -> Launched {
+        Launched::start_verbose(count, &[&["--quiet"], more].concat(), stderr).await
+    }
+
+    /// Like [`Launched::start_replicas`], without `--quiet`.
+    pub(crate) async fn start_verbose(count: usize, more: &[&str], stderr: Stdio) -> Launched {
         let slot = slot().await;
         let mut child = Command::new(BINARY)
-            .args(["cluster", "--replicas", "3", "--format", "json", "--quiet"])
+            .args(["cluster", "--replicas", "3", "--format", "json"])
             .args(["--base-port", &base_port().to_string()])
             .args(more)
             .stdin(Stdio::null())

@@ -1,5 +1,6 @@
 //! Tests changes of a running cluster's members.
 
+use std::fs::{self, File};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
@@ -141,6 +142,48 @@ async fn a_launched_cluster_follows_its_members() {
     .await;
 }
 
+#[tokio::test]
+async fn only_a_change_of_members_needs_a_target() {
+    // The missing certificates stop each command before it can reach a cluster at the default port.
+    let no_certs = TempDir::new().unwrap();
+    for (command, needs_target) in [
+        ("add", true),
+        ("replace 3", true),
+        ("add-learner 4 --peer 127.0.0.1:1", true),
+        ("promote 4", true),
+        ("remove 3", true),
+        ("move 2 --peer 127.0.0.1:1", true),
+        ("status", false),
+        ("digest", false),
+        ("transfer 2", false),
+    ] {
+        let mut arguments = vec!["admin", "--certs", no_certs.path().to_str().unwrap()];
+        arguments.extend(command.split(' '));
+        let ended = run(&arguments).await;
+        if needs_target {
+            ended.exits_with(2).says(&["--target"]);
+        } else {
+            ended.says(&["ca.pem"]);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_target_that_a_cluster_prints_changes_its_members() {
+    let dir = TempDir::new().unwrap();
+    let log = dir.path().join("stderr");
+    let launched = Launched::start_verbose(3, &[], File::create(&log).unwrap().into()).await;
+    let target = until("the cluster prints its target", async || {
+        let printed = fs::read_to_string(&log).unwrap();
+        let (target, _) = printed.split_once("--target ")?.1.split_once('\n')?;
+        Some(target.to_owned())
+    })
+    .await;
+    assert_eq!(target, launched.targets());
+    admin(&target, &["remove", "1"]).await.exits_with(0);
+    admin(&target, &["status"]).await.exits_with(0);
+}
+
 /// The peers would refuse a new replica with the number of a removed one, because it has another data directory.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_replica_does_not_get_the_number_of_a_removed_one() {
@@ -228,7 +271,11 @@ async fn impossible_changes_are_refused() {
     // A learner that never catches up stays one.
     let arguments = ["add", "2", "--peer", free, "--timeout", "1s"];
     let refused = admin(&target, &arguments).await.exits_with(1);
-    assert!(refused.stderr.contains("stays a learner"), "{refused:?}");
+    refused.says(&[
+        "stays a learner",
+        "admin promote 2 --target http://",
+        "admin remove 2 --target http://",
+    ]);
     let twice = admin(&target, &["add-learner", "2", "--peer", other]).await;
     let twice = twice.exits_with(1);
     assert!(twice.stderr.contains("is a learner at"), "{twice:?}");

@@ -21,7 +21,7 @@ const LOCK: &str = "LOCK";
 const IDENTITY: &str = "identity.json";
 /// What to do about a missing or empty data directory.
 const NO_DATA: &str = "If this replica has run before, check the path and its volume; if its data is lost, use `telegraft admin \
-                       replace`. Only a replica of a new cluster starts with --bootstrap";
+                       replace ID --target URL`. Only a replica of a new cluster starts with --bootstrap";
 
 /// The subdirectory with the log's segments.
 const LOG: &str = "log";

@@ -45,7 +45,7 @@ pub enum NodeError {
     /// Entries of the log were dropped, and the checkpoint that has their effects cannot be used.
     #[error(
         "the log in {directory} begins after entry {base}, and the checkpoint of the earlier entries cannot be used: \
-         {why}. The other replicas must go on without it: `telegraft admin replace` gives them a new one"
+         {why}. The other replicas must go on without it: `telegraft admin replace ID --target URL` gives them a new one"
     )]
     Checkpoint {
         /// The data directory.

@@ -150,7 +150,7 @@ impl Consensus {
                     "replica {own} cannot reach it at {reason}. A majority works without it. If its address is \
                      right, stop it and keep its data directory: any messages there are not merged. Start a new \
                      replica with --join, a new --id and another --data-dir, and run `telegraft admin replace \
-                     {id} --with ID --peer ADDRESS`"
+                     {id} --with ID --peer ADDRESS --target URL`"
                 ),
                 LinkState::NoAnswer(reason)
                 | LinkState::Refused(reason)
@@ -158,7 +158,7 @@ impl Consensus {
                     format!("replica {own} cannot reach it at {reason}")
                 }
                 LinkState::At(address) if address != logged => format!(
-                    "it answers at {address}, but the log has it at {logged}: run `telegraft admin move {id} --peer {address}`"
+                    "it answers at {address}, but the log has it at {logged}: run `telegraft admin move {id} --peer {address} --target URL`"
                 ),
                 _ if self.divergence.differs(id) => format!("its state differs from that of replica {own}, which leads"),
                 LinkState::At(_) | LinkState::Unknown => followers.get(&id)?.trouble()?,

@@ -43,7 +43,7 @@ pub(crate) fn warn_of_differences(
         if let Some(logged) = logged.get(&id).filter(|logged| **logged != given) {
             tracing::warn!(
                 "--peers has replica {id} at {given}, and the log has it at {logged}: both are tried. If it has moved to \
-                 {given}, run `telegraft admin move {id} --peer {given}`. Otherwise correct --peers"
+                 {given}, run `telegraft admin move {id} --peer {given} --target URL`. Otherwise correct --peers"
             );
         }
     }

@@ -109,8 +109,8 @@ pub(super) fn handle_peer_status(local: &Local, theirs: &MemberStatus, dialler: 
     };
     let mut reason = format!(
         "replica {id} has lost its data directory: {cause}. It does not serve, and has deleted nothing. Start a new replica \
-         with a new --id, an empty directory and --join, and run `{command}`. If most replicas are lost, run `telegraft \
-         recover` on one that still has its directory"
+         with a new --id, an empty directory and --join, and run `{command} --target URL`. If most replicas are lost, run \
+         `telegraft recover` on one that still has its directory"
     );
     if !roster.members.is_voter(peer)
         && theirs.receiver_directory.as_ref() != Some(&local.identity.directory_id)
