@@ -58,6 +58,8 @@ pub(super) struct SideSample {
     /// If the pooled percentile is beyond the timeout, the number of trials whose own percentile is
     /// beyond it; otherwise 0.
     pub(super) trials_beyond_timeout: usize,
+    /// The number of trials whose percentile [includes failures](Reading::is_mixed_with_failures).
+    trials_mixed_with_failures: usize,
     /// The pooled value of all trials; `None` if it is 0 or lies beyond the timeout.
     pub(super) estimate: Option<Estimate>,
     /// The mean length of the trials, if that of each is known.
@@ -76,6 +78,8 @@ pub(super) enum Untestable {
     Missing(usize),
     /// Too many operations of a trial have no response, so its percentile is unknown.
     BeyondTimeout,
+    /// Another tool's percentile includes the times of failures, so that of the successes is unknown.
+    MixedWithFailures,
     /// The pooled value is known, but some single trials have 0 or a value beyond the timeout.
     NoGeometricMean,
     /// The pooled value is 0, or a percentile without a histogram is 0 in a trial. So there is no
@@ -269,6 +273,8 @@ fn untestable(sides: &[SideSample; 2]) -> Option<Untestable> {
         None
     } else if first_side(|sample| sample.trials_beyond_timeout > 0).is_some() {
         Some(Untestable::BeyondTimeout)
+    } else if first_side(|sample| sample.trials_mixed_with_failures > 0).is_some() {
+        Some(Untestable::MixedWithFailures)
     } else {
         first_side(|sample| sample.estimate.is_none()).map(Untestable::Zero)
     }
@@ -408,6 +414,13 @@ impl MetricRow {
             Untestable::LostQuorum(side) => format!("lost quorum in {}", letters[side]),
             Untestable::FaultsInOtherDuration => "faults, and another duration".to_owned(),
             Untestable::Missing(side) => format!("not in {}", letters[side]),
+            Untestable::MixedWithFailures => {
+                let are_mixed = self
+                    .sides
+                    .each_ref()
+                    .map(|side| side.trials_mixed_with_failures > 0);
+                format!("includes failures in {}", letters_where(letters, are_mixed))
+            }
             Untestable::NoGeometricMean => "0 or >timeout in single trials".to_owned(),
             Untestable::Zero(side) if self.sides[side].is_mean_of_percentiles() => {
                 format!("0 in a trial of {}", letters[side])
@@ -446,13 +459,17 @@ impl SideSample {
         let values: Vec<&TrialValue> = all().map(|reading| &reading.value).collect();
         let pooled_value = statistic.metric().pool(&values);
         let unknown = values.iter().filter(|value| value.known().is_none());
+        let mixed = all()
+            .filter(|reading| reading.is_mixed_with_failures)
+            .count();
         let total_s: Option<f64> = all().map(|reading| reading.seconds).sum();
         SideSample {
             statistic,
             trials_beyond_timeout: match pooled_value {
-                PooledValue::BeyondTimeout => unknown.count(),
+                PooledValue::BeyondTimeout => unknown.count() - mixed,
                 _ => 0,
             },
+            trials_mixed_with_failures: mixed,
             estimate: pooled_value.known(),
             seconds: total_s
                 .filter(|total| *total > 0.0)
@@ -481,6 +498,11 @@ impl SideSample {
     fn supports_ratio(&self) -> bool {
         let mut times = self.values().filter_map(|(_, value)| value.known());
         !self.is_lower_bound && times.all(|time| time > self.resolution)
+    }
+
+    /// Whether failures leave the percentile unknown.
+    pub(super) fn has_too_many_failures(&self) -> bool {
+        self.trials_beyond_timeout > 0 || self.trials_mixed_with_failures > 0
     }
 
     /// The number of trials that have the operation.

@@ -38,6 +38,9 @@ pub(super) struct Reading {
     pub(super) is_lower_bound: bool,
     /// Whether the faults left no quorum, so that their schedule decides that time.
     pub(super) lost_quorum: bool,
+    /// Whether the value is unknown only because another tool's percentile includes the times of
+    /// failures. It need not lie beyond the timeout.
+    pub(super) is_mixed_with_failures: bool,
     /// The length of the trial, if it is known.
     pub(super) seconds: Option<f64>,
 }
@@ -57,6 +60,7 @@ impl Reading {
             resolution: 0.0,
             is_lower_bound: false,
             lost_quorum: false,
+            is_mixed_with_failures: false,
             seconds,
         }
     }

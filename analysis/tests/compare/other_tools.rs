@@ -220,6 +220,34 @@ fn a_longer_p99_of_oha_is_a_regression() {
     assert!(lines.starts_with("oha, all p99 ms"), "{lines}");
 }
 
+#[test]
+fn a_median_that_includes_failures_is_unknown_but_not_beyond_the_timeout() {
+    let dir = tempfile::tempdir().unwrap();
+    let oha = |name: &str, failed: u32| {
+        let text = format!(
+            "Summary:\n  Success rate:\t100.00%\n  Total:\t10.0 secs\n  Requests/sec:\t100.0\n\
+             Response time distribution:\n  50.00% in 0.0110 secs\n\
+             Status code distribution:\n  [200] {} responses\n  [502] {failed} responses\n",
+            1000 - failed
+        );
+        [file(&dir, name, &text)]
+    };
+    for (failed, beyond_timeout, why) in [
+        (70, 0, "includes failures in B"),
+        (600, 1, ">timeout in 1 of 1 trials of B"),
+    ] {
+        let comparison = compared(&oha("a", 1), &oha("b", failed));
+        let p50 = row(&comparison, "oha", "response_p50_us");
+        assert!(p50["b"]["value"].is_null(), "{p50}");
+        assert_eq!(p50["b"]["trials_beyond_timeout"], beyond_timeout);
+        assert_eq!(p50["why"], why);
+        assert_eq!(
+            terminal_text(&comparison).contains(">timeout"),
+            beyond_timeout > 0
+        );
+    }
+}
+
 /// Returns runs of YCSB whose throughput covers about 1,000 operations.
 fn ycsb_runs(lines: &'static str) -> impl Fn(u32) -> String {
     move |run| {

@@ -2,6 +2,10 @@
 
 use crate::compare::trial::{Reading, Statistic, TrialValue};
 
+/// Failures are often quick. If a printed percentile includes a greater fraction of them, it may be
+/// too low.
+const MAX_TIMED_FAILURES: f64 = 0.01;
+
 /// The results of one kind of operation.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Operation {
@@ -48,21 +52,26 @@ impl Operation {
             let rate = TrialValue::Rate(ok_per_s, weight);
             readings.push(reading(Statistic::OkPerS, rate, 0.0));
         }
-        // If the printed median includes the times of failures, fast failures would lower it.
-        let max_failed_for_p50 = if self.has_timed_failures { 0.01 } else { 0.5 };
         for (statistic, latency, max_failed) in [
-            (Statistic::P50, self.p50, max_failed_for_p50),
+            (Statistic::P50, self.p50, 0.5),
             (Statistic::P99, self.p99, 0.01),
         ] {
             let Some(latency) = latency else {
                 continue;
             };
-            let value = if self.failure_ratio > max_failed {
+            let is_beyond_timeout = self.failure_ratio > max_failed;
+            let is_mixed_with_failures = !is_beyond_timeout
+                && self.has_timed_failures
+                && self.failure_ratio > MAX_TIMED_FAILURES;
+            let value = if is_beyond_timeout || is_mixed_with_failures {
                 TrialValue::BeyondTimeout
             } else {
                 TrialValue::Known(latency.us)
             };
-            readings.push(reading(statistic, value, latency.step_us));
+            readings.push(Reading {
+                is_mixed_with_failures,
+                ..reading(statistic, value, latency.step_us)
+            });
         }
         readings
     }

@@ -18,7 +18,7 @@ pub(super) fn result_text(row: &MetricRow, letters: [&str; 2]) -> String {
         let fails = row
             .sides
             .each_ref()
-            .map(|side| side.trials_beyond_timeout > 0);
+            .map(|side| side.has_too_many_failures());
         return format!("too many failures in {}", letters_where(letters, fails));
     }
     if let Some(change) = row.absolute_change

@@ -524,7 +524,7 @@ impl<'a> ConfigurationRows<'a> {
     fn one_sided_failure(&self) -> Option<OneSidedFailure<'a>> {
         for &row in &self.rows {
             let [a, b] = &row.sides;
-            match (a.trials_beyond_timeout > 0, b.trials_beyond_timeout > 0) {
+            match (a.has_too_many_failures(), b.has_too_many_failures()) {
                 (true, false) if b.count() > 0 => return Some(OneSidedFailure { row, side: 0 }),
                 (false, true) if a.count() > 0 => return Some(OneSidedFailure { row, side: 1 }),
                 _ => {}
