@@ -35,11 +35,14 @@ pub(crate) enum Distortion {
     /// Concerns only the highest rate of a search.
     #[strum(to_string = "too few samples for the SLO's percentile")]
     FewProbeSamples,
-    /// This and the next five concern only a user's table.
+    /// This and the next six concern only a user's table.
     #[strum(to_string = "{0}")]
     Errors(WorstRun),
     #[strum(to_string = "failed runs left out")]
     LeftOutRuns,
+    /// The configuration has no value, so a plot names it.
+    #[strum(to_string = "all runs failed")]
+    AllRunsFailed,
     #[strum(to_string = "includes failed runs")]
     FailedRuns,
     #[strum(to_string = "the file's last number may be cut off")]

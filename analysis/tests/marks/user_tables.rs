@@ -139,7 +139,7 @@ fn warnings(query: &Query) -> String {
 }
 
 #[test]
-fn error_bars_only_get_a_warning() {
+fn error_bars_that_can_be_no_share_only_get_a_warning() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [dir.path().join("mine.csv")];
     let path = &paths[0];
@@ -172,6 +172,30 @@ fn error_bars_only_get_a_warning() {
         let found = flags(&query(path), "throughput");
         assert_eq!(found[2], mark(header, outcomes.rsplit(' ').next().unwrap()));
     }
+}
+
+#[test]
+fn an_unclear_column_marks_the_rows_that_may_have_failures() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("mine.csv");
+    for (name, outcomes, worst) in [
+        ("err", "0.002 0.001 0.57", "0.57"),
+        ("error", "0.2 0.1 57.3", "57.3"),
+        ("error_rate", "0.1% 0.001 0.31", "0.31"),
+    ] {
+        write_runs(&path, name, outcomes);
+        assert_eq!(
+            flags(&query(&path), "throughput"),
+            ["", "", &mark(name, worst)]
+        );
+        assert!(warnings(&query(&path)).contains(&format!("ignore={name:?}")));
+        let ignored = with_columns(&path, &format!("ignore={name}"));
+        assert_eq!(flags(&ignored, "throughput"), ["", "", ""]);
+        let chosen = with_columns(&path, &format!("errors={name}"));
+        assert_eq!(flags(&chosen, "throughput"), ["", "", &mark(name, worst)]);
+    }
+    write_runs(&path, "error_pct", "0.1% 0.2 0.31");
+    assert_eq!(flags(&query(&path), "throughput"), ["", "", ""]);
 }
 
 #[test]

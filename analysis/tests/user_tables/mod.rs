@@ -1,6 +1,9 @@
 //! Refusals and advice for tables that Telegraft has not written.
 
+mod copies;
 mod drawn_outcomes;
+mod elections;
+mod failed_runs;
 mod gaps;
 mod jmeter;
 mod k6;
@@ -9,6 +12,7 @@ mod outcomes;
 mod sample_names;
 mod schedules;
 mod sets_and_logs;
+mod spreadsheets;
 mod stamps;
 mod throughput;
 mod trials;
@@ -49,6 +53,54 @@ fn a_rate_in_another_unit_gets_advice_to_convert_it() {
     let both = report("trial,throughput_mbps,speed,p99_ms\n1,13.2,417,2\n2,13.7,433,3\n").unwrap();
     assert!(both.contains(convert), "{both}");
     assert!(both.contains(r#"add --columns rate=\"speed\""#), "{both}");
+}
+
+#[test]
+fn a_rate_is_never_offered_as_a_latency() {
+    for rate in [
+        "download_mib_s",
+        "MB_sec",
+        "rows_s",
+        "tok_s",
+        "avg_tok_s",
+        "speed_s",
+        "ops_ms",
+    ] {
+        let error =
+            report(&format!("clients,read_s,{rate}\n1,4.1,31.3\n4,1.7,77.1\n")).unwrap_err();
+        assert!(error.to_string().contains("latency=\"read_s\""), "{error}");
+        let error = report(&format!("clients,{rate}\n1,31.3\n4,77.1\n")).unwrap_err();
+        assert!(!error.to_string().contains("latency=\""), "{error}");
+    }
+    for (name, is_offered) in [
+        ("bytes_per_ms", false),
+        ("time_per_op_ms", true),
+        ("dns_ms", true),
+    ] {
+        let text = report(&format!("clients,tps,{name}\n1,90,31.3\n4,80,77.1\n")).unwrap();
+        assert_eq!(text.contains("--columns latency="), is_offered, "{name}");
+    }
+}
+
+#[test]
+fn the_number_at_the_end_of_each_file_can_be_the_trial() {
+    let dir = tempfile::tempdir().unwrap();
+    for names in [
+        ["raft_1", "raft_2"],
+        ["raft1", "raft2"],
+        ["1", "2"],
+        ["raft-01", "raft-02"],
+    ] {
+        let paths = names.map(|name| dir.path().join(format!("{name}.csv")));
+        fs::write(&paths[0], "tps\n5110\n").unwrap();
+        fs::write(&paths[1], "tps\n5150\n").unwrap();
+        let numbered = Query {
+            paths: paths.to_vec(),
+            choices: Some("trial=file_number".parse().unwrap()),
+            ..Query::default()
+        };
+        assert_eq!(trials::rates(&numbered), "5130", "{names:?}");
+    }
 }
 
 #[test]

@@ -134,7 +134,7 @@ fn request_logs_need_the_each_row_option_and_give_exact_percentiles() {
 
 #[test]
 fn bare_latencies_are_trials_by_choice_or_with_a_warning() {
-    let many = format!("latency_ms\n{}", "4\n".repeat(40));
+    let many = format!("latency_ms\n5\n{}", "4\n".repeat(39));
     let json = report(&[("t.csv", &many)], &each_row(RowKind::Trial)).unwrap();
     assert_eq!([column(&json, "trials"), warnings(&json)], ["40", ""]);
     assert!(warnings(&default_report("latency_ms\n4\n5\n")).contains("--each-row request"));

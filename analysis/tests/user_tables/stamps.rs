@@ -8,7 +8,7 @@ use telegraft_analysis::report::query::Query;
 use super::outcomes::{messages, write_log};
 use super::throughput::{START_MS, report, throughputs};
 
-const ADVICE: &str = "rename the column to end_time";
+const ADVICE: &str = "rename the column to start_time or end_time";
 
 /// 200 requests per second queue at a server that serves 100. Returns their starts and ends in ms.
 fn queueing() -> impl Iterator<Item = [u64; 2]> {
@@ -49,14 +49,14 @@ fn a_column_named_as_the_end_is_read_as_the_end() {
 }
 
 #[test]
-fn a_neutral_name_with_long_latencies_gets_advice_but_no_mark() {
+fn a_neutral_name_with_long_latencies_is_marked() {
     let dir = tempfile::tempdir().unwrap();
     for name in ["timestamp", "ts", "front_end_ts"] {
         let query = write_ends(dir.path(), name);
         // As starts, the times run from 0.01 to 20 s, and the last request takes 10.005 s.
-        assert_eq!(throughputs(&query), "66.68", "{name}");
+        assert_eq!(throughputs(&query), "66.68!", "{name}");
         assert!(has_advice(&query), "{name}");
-        assert!(!messages(&query).contains('⚠'), "{name}");
+        assert!(messages(&query).contains("is 100 ops/s"), "{name}");
     }
 }
 
@@ -77,14 +77,18 @@ fn a_column_named_as_the_start_and_a_log_of_jmeter_get_no_advice() {
 }
 
 #[test]
-fn the_advice_needs_a_latency_above_a_twentieth_of_the_time() {
+fn the_mark_needs_readings_that_differ_by_a_twentieth() {
     let dir = tempfile::tempdir().unwrap();
-    for (longest_ms, is_advised) in [(500, false), (501, true)] {
-        // The log lasts 10 s.
-        let latency = |nth: u64| if nth == 0 { longest_ms } else { 10 };
+    // As starts, the log lasts 10 s. As ends, it begins earlier by the first latency.
+    for (first_ms, other_ms, expected) in [
+        (500, 10, "100.00"),
+        (520, 10, "100.00!"),
+        (2510, 2510, "80.00"),
+    ] {
+        let latency = |nth: u64| if nth == 0 { first_ms } else { other_ms };
         let rows = (0..1000).map(|nth| [START_MS + 10 * nth, latency(nth)]);
         let query = write_times(dir.path(), "ts", rows);
-        assert_eq!(has_advice(&query), is_advised, "{longest_ms}");
+        assert_eq!(throughputs(&query), expected, "{first_ms}");
     }
 }
 
@@ -116,7 +120,7 @@ fn k6_stamps_a_websocket_session_at_either_end() {
             format!("ws_sessions,{start},1\n{metric},{time},{}\n", end - start)
         });
         assert_eq!(throughputs(&query), "100.00", "{has_ends}");
-        assert_eq!(messages(&query).contains(ADVICE), !has_ends);
+        assert!(!messages(&query).contains(ADVICE));
     }
 }
 
@@ -193,7 +197,7 @@ fn k6_sessions_that_are_open_at_the_stop_do_not_hide_the_module() {
                     (shown / truth - 1.0).abs() < 0.05,
                     "{case}: {shown} for {truth}"
                 );
-                assert_eq!(messages(&query).contains(ADVICE), !has_ends, "{case}");
+                assert!(!messages(&query).contains(ADVICE), "{case}");
             }
         }
     }

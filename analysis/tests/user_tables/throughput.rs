@@ -346,7 +346,7 @@ fn k6_logs_the_end_of_a_request_in_whole_seconds() {
     assert!(report(&query).to_string().contains("time (the end)"));
     assert_eq!(throughputs(&overloaded("Metric Name", 4500)), "99.26");
     assert_eq!(throughputs(&overloaded("metric_name", 1000)), "-");
-    assert_eq!(throughputs(&overloaded("operation", 4500)), "74.99");
+    assert_eq!(throughputs(&overloaded("operation", 4500)), "74.99!");
 }
 
 #[test]

@@ -8,17 +8,18 @@ use telegraft_analysis::report::ForeignReport;
 use telegraft_analysis::report::query::{PlotLayout, Query, TableFormat, TableLayout};
 use telegraft_formats::run_table::{Choices, RowKind};
 
+use super::outcomes::messages;
 use crate::query::{filtered, points, query, table};
 
 /// Writes a table whose lines are separated by spaces.
-fn write(dir: &Path, lines: &str) -> PathBuf {
+pub(super) fn write(dir: &Path, lines: &str) -> PathBuf {
     let path = dir.join("mine.csv");
     fs::write(&path, lines.replace(' ', "\n") + "\n").unwrap();
     path
 }
 
 /// Returns a column of whole numbers. A dash stands for no value.
-fn column(rows: &[Value], key: &str) -> String {
+pub(super) fn column(rows: &[Value], key: &str) -> String {
     let cell = |row: &Value| match row[key].as_f64() {
         Some(number) => format!("{number:.0}"),
         None => "-".to_owned(),
@@ -26,21 +27,21 @@ fn column(rows: &[Value], key: &str) -> String {
     rows.iter().map(cell).collect::<Vec<_>>().join(" ")
 }
 
-fn rates(query: &Query) -> String {
+pub(super) fn rates(query: &Query) -> String {
     column(&table(query, "", "", "throughput"), "ops_per_s")
 }
 
-fn are_flagged(rows: &[Value]) -> Vec<bool> {
+pub(super) fn are_flagged(rows: &[Value]) -> Vec<bool> {
     rows.iter().map(|row| row["flags"] != "").collect()
 }
 
-fn refusal(query: &Query) -> String {
+pub(super) fn refusal(query: &Query) -> String {
     let saved = query.table(&TableLayout::default());
     saved.unwrap_err().to_string()
 }
 
 /// Adds all options of a refusal that give a column this meaning.
-fn following(query: &Query, meaning: &str) -> Query {
+pub(super) fn following(query: &Query, meaning: &str) -> Query {
     let message = refusal(query);
     let words = message.split([' ', '.']).map(|word| word.replace('"', ""));
     let pairs: Vec<String> = words
@@ -55,7 +56,7 @@ fn following(query: &Query, meaning: &str) -> Query {
     }
 }
 
-fn report(paths: &[PathBuf]) -> Value {
+pub(super) fn report(paths: &[PathBuf]) -> Value {
     let report = ForeignReport::of_tables(paths, &Choices::default()).unwrap();
     serde_json::from_str(&report.json()).unwrap()
 }
@@ -199,16 +200,6 @@ fn a_status_that_splits_runs_with_results_evenly_is_a_setting() {
 }
 
 #[test]
-fn a_throughput_of_zero_counts_but_has_no_latency() {
-    let dir = tempfile::tempdir().unwrap();
-    let path = write(dir.path(), "run,tps,p99_ms 1,90,36 2,0,0 3,90,36");
-    let rows = table(&query(&path), "", "", "");
-    assert_eq!(column(&rows, "ops_per_s"), "60");
-    assert_eq!(column(&rows, "p99_ms"), "36");
-    assert_eq!(are_flagged(&rows), [true]);
-}
-
-#[test]
 fn each_saved_output_marks_a_doubtful_row() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("mine.csv");
@@ -297,7 +288,7 @@ fn a_filter_on_the_trials_only_selects() {
     assert_eq!(column(&table(&log, "", "", "mean"), "mean_ms"), "7");
 }
 
-fn as_log(mut query: Query) -> Query {
+pub(super) fn as_log(mut query: Query) -> Query {
     query.choices.as_mut().unwrap().each_row = Some(RowKind::Request);
     query
 }
@@ -327,6 +318,12 @@ fn a_guessed_split_that_hides_the_tail_is_refused_or_marked() {
         assert_eq!(column(&rows, "p99_ms"), "12 -");
         assert_eq!(are_flagged(&rows)[0], is_marked);
     }
+    let mut kinds = write_slow_tail(dir.path(), "request_type", ["warm", "cold"]);
+    assert!(messages(&kinds).contains("--columns label=\"request_type\""));
+    kinds.choices = Some("label=request_type".parse().unwrap());
+    let rows = table(&as_log(kinds), "", "", "mean");
+    assert_eq!(column(&rows, "mean_ms"), "12 930");
+    assert_eq!(are_flagged(&rows), [false, false]);
 }
 
 #[test]

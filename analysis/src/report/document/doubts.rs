@@ -79,8 +79,23 @@ pub(crate) fn joined_reasons(all: &[String], by_value: &[Vec<String>]) -> String
     text_if(are_alternatives, "at least one of: ") + &all.join("; ")
 }
 
-/// Explains a plot's dagger. Returns `None` without doubts.
+/// Explains a plot's dagger, and names the configurations that have no point to carry one. Returns
+/// `None` without doubts.
 pub(crate) fn footnote(doubts: &[Doubt]) -> Option<String> {
+    let (undrawn, drawn): (Vec<Doubt>, Vec<Doubt>) = doubts
+        .iter()
+        .cloned()
+        .partition(|doubt| doubt.distortion == Distortion::AllRunsFailed);
+    let mut parts: Vec<String> = dagger_footnote(&drawn).into_iter().collect();
+    if !undrawn.is_empty() {
+        let subjects = distinct(undrawn.into_iter().map(|doubt| doubt.subject));
+        let subjects = up_to(MAX_NAMED, subjects);
+        parts.push(format!("{}: {subjects}", Distortion::AllRunsFailed));
+    }
+    (!parts.is_empty()).then(|| parts.join("; "))
+}
+
+fn dagger_footnote(doubts: &[Doubt]) -> Option<String> {
     if doubts.is_empty() {
         return None;
     }

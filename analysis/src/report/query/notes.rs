@@ -4,6 +4,7 @@ use super::Filter;
 use super::dataset::{Annotations, Dimension, Flag, MetricInfo, Row, SetUp, label, partition};
 use super::results::OP;
 use super::selection::Selection;
+use crate::groups::distortion::Distortion;
 use crate::groups::metric::Metric;
 use crate::input::op::{ALL, Op, delivery};
 use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if, up_to};
@@ -164,7 +165,13 @@ impl Selection<'_> {
             .iter()
             .filter_map(|metric| self.ratio_or_value(row, metric))
             .filter(|reading| {
-                reading.estimate.is_some() || reading.flags.contains(&Flag::BeyondTimeout)
+                let explains_gap = |flag: &Flag| {
+                    matches!(
+                        flag,
+                        Flag::BeyondTimeout | Flag::Distorted(Distortion::AllRunsFailed)
+                    )
+                };
+                reading.estimate.is_some() || reading.flags.iter().any(explains_gap)
             });
         readings.flat_map(|reading| reading.flags).collect()
     }

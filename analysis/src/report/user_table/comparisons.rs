@@ -103,8 +103,12 @@ pub(super) fn has_errors(table: &RunTable, rows: &[usize]) -> bool {
             let counts = requests.rows[rows[0]];
             counts.failed > 0 || counts.error_percent > Some(0.0)
         }
-        None => outcome_columns(table)
-            .iter()
-            .any(|column| table.has_failures(column, rows) && !column.may_have_error_bars()),
+        None => outcome_columns(table).iter().any(|column| {
+            if column.may_have_error_bars() {
+                marks::has_many_errors(table, column, rows)
+            } else {
+                table.has_failures(column, rows)
+            }
+        }),
     }
 }

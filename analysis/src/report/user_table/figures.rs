@@ -16,6 +16,7 @@ const MIN_SHOWN: f64 = 0.01;
 
 /// A metric column, with its name and units.
 pub(super) struct Measure<'t> {
+    table: &'t RunTable,
     pub(super) column: &'t Column,
     /// The metric's name in the report.
     pub(super) name: String,
@@ -65,12 +66,13 @@ pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
         Units::only(MS)
     };
     let measure = |column: &'t Column| match column.meaning {
-        Meaning::Rate => rate_measure(column, rates.len() == 1),
+        Meaning::Rate => rate_measure(table, column, rates.len() == 1),
         latency => {
             let statistic = latency.to_string();
             let MetricNames { name, key_stem } =
                 latency_names(&column.series, &statistic, &statistic.replace('.', ""));
             Measure {
+                table,
                 column,
                 name,
                 key_stem,
@@ -81,8 +83,8 @@ pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
     metrics.into_iter().map(measure).collect()
 }
 
-fn rate_measure(column: &Column, is_only_rate: bool) -> Measure<'_> {
-    let mut measure = measure_from_header(column, "rate");
+fn rate_measure<'t>(table: &'t RunTable, column: &'t Column, is_only_rate: bool) -> Measure<'t> {
+    let mut measure = measure_from_header(table, column, "rate");
     measure.units = plain_units("");
     if column.series.is_empty() {
         measure.name = "throughput".to_owned();
@@ -118,7 +120,7 @@ pub(super) fn plain_units(symbol: &'static str) -> Units {
 pub(super) fn outcome_measures(table: &RunTable) -> Vec<Measure<'_>> {
     let outcomes = columns(table, Meaning::is_outcome).into_iter();
     outcomes
-        .map(|column| measure_from_header(column, "outcome"))
+        .map(|column| measure_from_header(table, column, "outcome"))
         .collect()
 }
 
@@ -129,14 +131,19 @@ pub(super) fn other_measures(table: &RunTable) -> Vec<Measure<'_>> {
         .iter()
         .filter(|column| column.is_other_metric());
     others
-        .map(|column| measure_from_header(column, "other"))
+        .map(|column| measure_from_header(table, column, "other"))
         .collect()
 }
 
-fn measure_from_header<'t>(column: &'t Column, key_prefix: &str) -> Measure<'t> {
+fn measure_from_header<'t>(
+    table: &'t RunTable,
+    column: &'t Column,
+    key_prefix: &str,
+) -> Measure<'t> {
     let name = one_line(&column.name);
     let needs_unit = has_percentages(column) && !name.contains('%');
     Measure {
+        table,
         column,
         key_stem: format!("{key_prefix}_{name}"),
         name,
@@ -161,9 +168,10 @@ impl Measure<'_> {
     }
 
     /// Returns the mean of rates, and the geometric mean of latencies. A latency of 0 has no
-    /// logarithm, and gets the plain mean.
+    /// logarithm, and gets the plain mean. Copied rows count once.
     pub(super) fn sample(&self, rows: &[usize]) -> Option<Sample> {
-        let trials = self.column.numbers_in(rows);
+        let rows = self.table.rows_without_copies(self.column, rows);
+        let trials = self.column.numbers_in(&rows);
         if self.column.meaning.is_latency()
             && let Some(sample) = Sample::geometric_mean(&trials)
         {
@@ -228,7 +236,7 @@ pub(super) fn phrase(settings: &[&Column], rows: &[usize]) -> String {
     }
 }
 
-pub(super) fn has_percentages(column: &Column) -> bool {
+fn has_percentages(column: &Column) -> bool {
     column.texts.iter().any(|text| text.ends_with('%'))
 }
 

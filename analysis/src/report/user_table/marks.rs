@@ -25,7 +25,7 @@ pub(super) fn distortions(table: &RunTable) -> Vec<Vec<Distortion>> {
     };
     let of_configuration = |(at, rows): (usize, &Vec<usize>)| {
         let mut found = of_trials(table, rows);
-        let errors = outcomes.iter().find(|outcome| outcome.is_high(at));
+        let errors = outcomes.iter().find(|outcome| are_many(outcome.errors[at]));
         let worst = errors.and_then(|outcome| worst_run(outcome.column, rows));
         found.extend(worst.map(Distortion::Errors));
         found
@@ -63,8 +63,10 @@ pub(super) fn of_trials(table: &RunTable, rows: &[usize]) -> Vec<Distortion> {
 
 /// Returns the distortions that single rows cause.
 pub(super) fn flaws(table: &RunTable, rows: &[usize]) -> Vec<Distortion> {
+    let has_no_trial = table.trials(rows) == 0;
     let flaws = rows.iter().filter_map(|row| table.flaws[*row]);
     distinct(flaws.map(|flaw| match flaw {
+        Flaw::LeftOut if has_no_trial => Distortion::AllRunsFailed,
         Flaw::LeftOut => Distortion::LeftOutRuns,
         Flaw::Failed => Distortion::FailedRuns,
         Flaw::CutOff => Distortion::CutOff,
@@ -107,6 +109,22 @@ fn worst_run(outcome: &Column, rows: &[usize]) -> Option<WorstRun> {
     Some(WorstRun::new(&outcome.name, &cell, better.count()))
 }
 
+/// Whether a column has more errors in the `rows` of a configuration than are tolerated.
+pub(super) fn has_many_errors(table: &RunTable, outcome: &Column, rows: &[usize]) -> bool {
+    are_many(table.errors_in(outcome, rows))
+}
+
+fn are_many(errors: Option<RunErrors>) -> bool {
+    match errors {
+        // The same limit makes one of Telegraft's own runs invalid.
+        Some(RunErrors::Percent(percent)) => {
+            percent > 100.0 * DEFAULT_MAX_ERRORS + ROUNDING_PERCENT
+        }
+        Some(RunErrors::Amount(highest)) => highest > 0.0,
+        None => false,
+    }
+}
+
 /// A column of errors or successes. Its lists have an item for each configuration.
 struct Outcome<'t> {
     column: &'t Column,
@@ -129,18 +147,6 @@ impl<'t> Outcome<'t> {
     fn has_shares(&self) -> bool {
         let mut all = self.errors.iter().flatten();
         all.all(|errors| matches!(errors, RunErrors::Percent(_)))
-    }
-
-    /// Whether the errors of a configuration are too many to be tolerated.
-    fn is_high(&self, at: usize) -> bool {
-        match self.errors[at] {
-            // The same limit makes one of Telegraft's own runs invalid.
-            Some(RunErrors::Percent(percent)) => {
-                percent > 100.0 * DEFAULT_MAX_ERRORS + ROUNDING_PERCENT
-            }
-            Some(RunErrors::Amount(highest)) => highest > 0.0,
-            None => false,
-        }
     }
 
     /// Whether this share seems to describe the same failures as a count. It may have rounded a

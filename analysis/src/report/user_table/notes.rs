@@ -6,8 +6,8 @@ use telegraft_formats::run_table::{
 };
 
 use super::axes::Axis;
-use super::figures::{columns, columns_at, has_percentages, outcome_columns, phrase, varied};
-use super::{marks, request_notes, throughput_notes};
+use super::figures::{columns, columns_at, measures, outcome_columns, phrase, varied};
+use super::{marks, request_notes};
 use crate::lists::{distinct, grouped_by, listed, present, text_if};
 use crate::number::times;
 use crate::report::document::Text;
@@ -29,6 +29,7 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
         .chain(request_notes::warnings(table))
         .chain(request_log_warning(table))
         .chain(marked(flaw_warnings(table)))
+        .chain(marked(copy_warning(table).into_iter().collect()))
         .chain(spread_warning(table))
         .chain(line_warnings)
         .collect()
@@ -53,7 +54,6 @@ pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
         .filter_map(|meaning| missing_metric_note(table, meaning));
     request_notes::no_failure_note(table)
         .into_iter()
-        .chain(throughput_notes::assumed_starts_note(table))
         .chain(axes.iter().filter_map(confounded_note))
         .chain(guessed)
         .chain(numbers_read_as_names(table))
@@ -188,8 +188,16 @@ fn failure_warning(table: &RunTable, column: &Column) -> Option<String> {
         settings_clause(table, &[worst])
     );
     if column.may_have_error_bars() {
+        let consequence = if failed
+            .iter()
+            .any(|rows| marks::has_many_errors(table, column, rows))
+        {
+            "Results are marked as if it were their share"
+        } else {
+            "It marks no result"
+        };
         return Some(format!(
-            "The column {:?} may hold error bars or count failed operations, so it marks no result. At its highest, {worst}. To decide, add {} or {}.",
+            "The column {:?} may hold error bars or failed operations. {consequence}. At its highest, {worst}. To decide, add {} or {}.",
             column.name,
             option(Meaning::Errors, &column.name),
             option(Meaning::Ignore, &column.name)
@@ -239,10 +247,7 @@ fn flaw_warnings(table: &RunTable) -> Vec<String> {
         warning_on(&lines, text)
     };
     let texts = [
-        (
-            Flaw::LeftOut,
-            "Left out, because the run failed without a result",
-        ),
+        (Flaw::LeftOut, "Left out, because the run failed"),
         (Flaw::Failed, "Included, although the run failed"),
         (
             Flaw::CutOff,
@@ -250,6 +255,23 @@ fn flaw_warnings(table: &RunTable) -> Vec<String> {
         ),
     ];
     texts.into_iter().filter_map(warning).collect()
+}
+
+/// Names the lines that add nothing to the confidence interval of the main metric. A 0 has none.
+fn copy_warning(table: &RunTable) -> Option<String> {
+    let main = measures(table).first()?.column;
+    let mut copies = Vec::new();
+    for rows in &table.configurations {
+        let originals = table.rows_without_copies(main, rows);
+        let is_copy =
+            |row: &&usize| main.numbers[**row] > Some(0.0) && originals.binary_search(row).is_err();
+        copies.extend(rows.iter().filter(is_copy).copied());
+    }
+    copies.sort_unstable();
+    let lines: Vec<&Line> = copies.iter().map(|row| &main.lines[*row]).collect();
+    let text =
+        "Not counted in CIs and significance tests, because an earlier row has the same results";
+    warning_on(&lines, text)
 }
 
 fn numbers_read_as_names(table: &RunTable) -> Option<Text> {
@@ -319,13 +341,18 @@ fn outcome_warnings(table: &RunTable) -> Vec<String> {
     }
     let warning = |column: &Column| {
         let name = &column.name;
-        let is_plain =
-            |at: usize| column.numbers[at] > Some(0.0) && !column.texts[at].ends_with('%');
-        let is_mixed =
-            column.has_outcomes() && has_percentages(column) && (0..table.runs()).any(is_plain);
-        is_mixed.then(|| {
-            format!("{name:?} has percentages and plain numbers, which are taken as percentages.")
-        })
+        if !column.has_outcomes() || !column.mixes_percentages_with_numbers() {
+            return None;
+        }
+        let reading = if column.may_mix_percentages_with_fractions() {
+            ". Results are marked as if those were fractions"
+        } else {
+            ", which are taken as percentages"
+        };
+        Some(format!(
+            "{name:?} has percentages and plain numbers{reading}. Write % in every cell, or leave the column out with {}.",
+            option(Meaning::Ignore, name)
+        ))
     };
     table.columns.iter().filter_map(warning).collect()
 }

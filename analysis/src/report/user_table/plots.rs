@@ -93,17 +93,21 @@ fn named_bars(context: &UserContext<'_>, axis: &Axis<'_>) -> Vec<Figure> {
     ];
     for (measure, suffix) in present(plotted) {
         let mut all_bars = Vec::new();
+        let mut undrawn = Vec::new();
         for (rows, doubts) in &ordered {
             if let Some(estimate) = measure.displayed_estimate(rows) {
                 let label = marked_label(&name(rows), !doubts.is_empty());
                 all_bars.push(((label, DrawnEstimate::from(estimate)), doubts.to_vec()));
+            } else if context.table.trials(rows) == 0 {
+                undrawn.extend_from_slice(doubts);
             }
         }
         let command = view.metrics_command(vec![measure.argument(view)]);
         for (chunk_index, chunk) in even_chunks(&all_bars, MAX_BARS).enumerate() {
             let file = numbered(&format!("{}{suffix}", axis.file), chunk_index);
             let title = format!("The {} by {}", measure.name, setting_name(axis.setting));
-            let (drawn, doubts): (Vec<_>, Vec<Vec<Doubt>>) = chunk.iter().cloned().unzip();
+            let (drawn, mut doubts): (Vec<_>, Vec<Vec<Doubt>>) = chunk.iter().cloned().unzip();
+            doubts.push(undrawn.clone());
             let plot = bars::draw(
                 &heading(file, title),
                 &with_unit(&measure.name, measure.units.symbol()),

@@ -230,13 +230,16 @@ fn hidden_tail_warning(log: &RunTable) -> Option<Text> {
         Number::sig3(tail.ms),
         settings_clause(&pooled.table, &[tail.row])
     ));
-    let options = labels
-        .iter()
-        .map(|label| option(Meaning::Ignore, &label.name));
-    Some(text.then(advice(
-        " To pool the requests".to_owned(),
-        join_non_empty(options, " "),
-    )))
+    let options = |meaning| {
+        let all = labels.iter().map(|label| option(meaning, &label.name));
+        join_non_empty(all, " ")
+    };
+    let keep = " If these are different kinds of requests".to_owned();
+    let pool = " To pool the requests".to_owned();
+    Some(
+        text.then(advice(keep, options(Meaning::Label)))
+            .then(advice(pool, options(Meaning::Ignore))),
+    )
 }
 
 /// Warns if the latency of a log may be read from the wrong column.

@@ -40,7 +40,7 @@ pub(super) fn distortions(throughput: &Throughput) -> impl Iterator<Item = Disto
             Uncertainty::Gaps { .. } => Distortion::IncludesGaps,
             Uncertainty::FewRequests => Distortion::FewRequests,
             Uncertainty::Rounded { .. } => Distortion::RoundedTimes,
-            Uncertainty::StartsOrEnds => Distortion::StartsOrEnds,
+            Uncertainty::StartsOrEnds { .. } => Distortion::StartsOrEnds,
             Uncertainty::OtherUnit { .. } => Distortion::UnclearTimeUnit,
         })
 }
@@ -69,23 +69,6 @@ pub(super) fn obstacle_warnings(table: &RunTable, requests: &Requests) -> Vec<Te
         .iter()
         .map(|same_kind| obstacle_warning(same_kind[0]))
         .collect()
-}
-
-/// Says that the times were read as starts, if that is a guess which matters. It is no warning,
-/// because the throughput may well be right.
-pub(super) fn assumed_starts_note(table: &RunTable) -> Option<Text> {
-    let mut throughputs = table.requests.as_ref()?.throughputs.iter().flatten();
-    if !throughputs.any(|throughput| throughput.relies_on_assumed_starts) {
-        return None;
-    }
-    let time = *columns(table, |meaning| meaning == Meaning::Time).first()?;
-    let text = Text::plain(format!(
-        "{:?} is read as the start of each request, and some latencies are long enough for that to affect the throughput.",
-        time.name
-    ));
-    Some(text.then(Text::parse(
-        " If it is the end, rename the column to `end_time`, both in the file and after `time=` in `--columns`.",
-    )))
 }
 
 /// Returns the settings that tell configurations apart.
@@ -185,7 +168,18 @@ fn uncertainty_warning(table: &RunTable, same_kind: &[Uncertain<'_>]) -> Text {
         Uncertainty::Rounded { step_s } => Text::warning(format!(
             "The throughput{of_settings} is imprecise, because its runs are short and all times are multiples of {step_s} s.{others} Save the times with milliseconds."
         )),
-        Uncertainty::StartsOrEnds => Text::warning(format!(
+        Uncertainty::StartsOrEnds {
+            as_ends_per_s,
+            are_k6_sessions: false,
+        } => Text::warning(format!(
+            "{} is read as the start of each request. If it is the end, the throughput{of_settings} is {} ops/s.{others}",
+            names(&columns(table, |meaning| meaning == Meaning::Time)),
+            sig3(as_ends_per_s)
+        ))
+        .then(Text::parse(
+            " To decide, rename the column to `start_time` or `end_time`, both in the file and after `time=` in `--columns`.",
+        )),
+        Uncertainty::StartsOrEnds { .. } => Text::warning(format!(
             "The throughput{of_settings} may be wrong, because the log does not show whether its times are the starts or the ends of the sessions.{others}"
         ))
         .then(Text::parse(

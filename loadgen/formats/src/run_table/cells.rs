@@ -3,9 +3,9 @@
 use super::choices::Choices;
 use super::column::Column;
 use super::error::Refusal;
-use super::files::{Line, Skipped, Source, is_total};
-use super::long_form;
-use super::names::{Meaning, unit};
+use super::files::{Line, Skipped, Source};
+use super::names::unit;
+use super::{long_form, totals};
 
 /// The row limit. All rows stay in memory.
 const MAX_ROWS: usize = 10_000;
@@ -24,9 +24,6 @@ pub(super) const MAX_LABEL_CHARS: usize = 500;
 
 /// The prefix of the generated name for a column with an empty header cell.
 pub(super) const UNNAMED: &str = "unnamed";
-
-/// Words for a total, if only the last row of a file has them. Elsewhere they are labels.
-const FINAL_TOTALS: [&str; 2] = ["aggregated", "overall"];
 
 /// The cells of a file, with one row for each run. The columns have no meanings yet.
 pub(super) struct Cells {
@@ -58,7 +55,7 @@ pub(super) fn read(
     let mut bytes = 0;
     for source in sources {
         let first_row = rows;
-        source.for_each_row(&mut cells.skipped, |row, line| {
+        source.for_each_row_or_total(&mut cells.skipped, |row, line| {
             for (at, column) in cells.columns.iter_mut().enumerate() {
                 let text = row.cell(at);
                 column.push(text, line);
@@ -70,17 +67,8 @@ pub(super) fn read(
             rows += 1;
             check_size(cells.columns.len(), rows)
         })?;
-        while ends_with_total(&cells.columns, first_row, value_position.is_some(), choices) {
-            rows -= 1;
-            cells
-                .skipped
-                .remarks
-                .push(cells.columns[0].lines[rows].clone());
-            for column in &mut cells.columns {
-                column.texts.pop();
-                column.lines.pop();
-            }
-        }
+        totals::remove(&mut cells, first_row, value_position.is_some(), choices);
+        rows = cells.columns[0].texts.len();
     }
     match value_position {
         Some(_) if rows == 0 => return Err(Refusal::NoRows),
@@ -88,39 +76,6 @@ pub(super) fn read(
         None => {}
     }
     Ok(cells)
-}
-
-/// Whether the last row of the file that begins at `first_row` sums up the others: it alone has a
-/// word for a total. A spreadsheet may have summed the trial numbers too, so it is a run only if its
-/// number starts or continues them.
-fn ends_with_total(
-    columns: &[Column],
-    first_row: usize,
-    is_long_form: bool,
-    choices: &Choices,
-) -> bool {
-    let names_total = |column: &Column| {
-        let Some((last, earlier)) = column.texts[first_row..].split_last() else {
-            return false;
-        };
-        let is_final_total = |word: &&str| word.eq_ignore_ascii_case(last);
-        (FINAL_TOTALS.iter().any(is_final_total) || is_total(last, is_long_form))
-            && !column.is_from_path
-            && !earlier.is_empty()
-            && !earlier.contains(last)
-            && choices.explicit_meaning(&column.name) != Some(Meaning::Label)
-    };
-    let numbers_run = |column: &Column| {
-        let number = |text: &String| text.parse::<u64>().ok();
-        let [first, .., last] = &column.texts[first_row..] else {
-            return false;
-        };
-        let next = number(&column.texts[column.texts.len() - 2]).and_then(|n| n.checked_add(1));
-        choices.meaning(&column.name) == Some(Meaning::Trial)
-            && number(last).is_some()
-            && (last == first || number(last) == next)
-    };
-    columns.iter().any(names_total) && !columns.iter().any(numbers_run)
 }
 
 pub(super) fn check_size(columns: usize, rows: usize) -> Result<(), Refusal> {

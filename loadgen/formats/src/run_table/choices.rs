@@ -27,6 +27,8 @@ pub struct Choices {
     defaults: Vec<String>,
     /// The columns of errors that are labels only because a command names them as settings.
     pub(super) labelled_errors: Vec<String>,
+    /// The columns of a log in which a word such as `sum` names a kind of request, and no total.
+    pub(super) without_totals: Vec<String>,
     /// Whether the files are JMeter's logs.
     pub(super) is_for_jmeter: bool,
     /// The default unit of latencies.

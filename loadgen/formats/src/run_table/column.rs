@@ -204,6 +204,15 @@ impl Column {
         self.meaning.is_outcome() || self.is_labelled_errors
     }
 
+    /// Whether a column of errors may describe the faults that the experiment has injected, as
+    /// `node_failures` and `fail_pct` may. A count such as `timeouts` is always measured.
+    pub(super) fn may_have_injected_faults(&self) -> bool {
+        let words = self.words();
+        self.meaning == Meaning::Errors
+            && self.basis == Basis::ByName
+            && (words.has("failures") || words.is_share())
+    }
+
     /// Whether two rows differ in this column.
     pub fn varies(&self) -> bool {
         self.texts.iter().any(|text| *text != self.texts[0])
@@ -276,13 +285,14 @@ impl Column {
         // Seconds may be those of a rate, or the length of a run.
         let has_subsecond_unit = words.unit().is_some_and(|unit| unit != Unit::S);
         let is_possible = if meaning.is_latency() {
-            has_subsecond_unit
+            has_subsecond_unit && !words.may_be_rate()
         } else {
             !has_subsecond_unit && words.percentile().is_none() && !words.is_clock()
         };
         let has_numbers =
             !self.has_text() && (self.varies() || matches!(self.numbers[..], [Some(_)]));
-        self.is_unknown() && has_numbers && is_possible && !words.is_target_or_derived()
+        let is_other_number = words.is_target_or_derived() || words.is_election_number();
+        self.is_unknown() && has_numbers && is_possible && !is_other_number
     }
 
     /// Returns how often each text occurs, in no order.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use strum::VariantNames as _;
 
 use super::choices::option;
-use super::files::Line;
+use super::files::{Line, list_lines};
 use super::names::{Meaning, Unit};
 use super::trials::{RepeatedTrials, UnclearColumns};
 use crate::csv_reader::Cause;
@@ -134,6 +134,11 @@ pub(super) enum Refusal {
     NoRows,
     #[error("no run has a result: each has failed, or is not selected")]
     NoResult,
+    #[error(
+        "column {0:?} seems to have merged cells, which a spreadsheet saves as empty ones: lines {lines}. Fill each with its label, or with a word such as none if it has no label",
+        lines = list_lines(.1)
+    )]
+    MergedCells(String, Vec<Line>),
     #[error("{0}")]
     Unclear(UnclearColumns),
     #[error("{0}")]

@@ -1,7 +1,7 @@
 //! Reads the rows of one or more files as if they were one, with extra columns for what differs
 //! in the paths.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::fmt;
 use std::fs::File;
 use std::io::{Cursor, Read};
@@ -13,7 +13,8 @@ use super::cells::{UNNAMED, begins_number, check_size, is_number, is_time};
 use super::choices::{Choices, RowKind};
 use super::column::{Basis, Column};
 use super::error::Refusal;
-use super::names::{Meaning, Words};
+use super::names::Meaning;
+use super::totals::has_total_word;
 use super::{jmeter, long_form, paths};
 use crate::csv_reader::number::DecimalMark;
 use crate::csv_reader::{self, Cause, CsvFile, Failure, HeaderScore, RawRow, normal_name};
@@ -25,11 +26,6 @@ pub(super) const PATH_PREFIX: &str = "path_";
 
 /// The most lines with totals and remarks. Their numbers stay in memory.
 const MAX_SKIPPED: usize = 1_000_000;
-
-/// Words for a row that sums up other rows.
-const TOTALS: [&str; 9] = [
-    "total", "totals", "subtotal", "sum", "average", "avg", "mean", "median", "stddev",
-];
 
 /// The line from which a cell comes.
 #[derive(Clone, Debug, Default)]
@@ -52,6 +48,17 @@ pub struct Skipped {
     pub remarks: Vec<Line>,
     /// Last lines that their writer did not finish.
     pub cut_off: Vec<Line>,
+    /// How many of the `remarks` have a word for a total in the column at each position.
+    pub(super) totals_by_column: BTreeMap<usize, usize>,
+}
+
+/// Which lines a pass over a file skips, besides those with too few or too many fields.
+#[derive(Clone, Copy, PartialEq)]
+enum Skip {
+    Nothing,
+    /// Comments and repeated headers.
+    Comments,
+    CommentsAndTotals,
 }
 
 impl PartialEq for Line {
@@ -66,6 +73,16 @@ impl fmt::Display for Line {
             Some(file) => write!(out, "{} of {file}", self.number),
             None => self.number.fmt(out),
         }
+    }
+}
+
+/// Lists the first few lines for a message.
+pub(super) fn list_lines(lines: &[Line]) -> String {
+    const MAX_LISTED: usize = 4;
+    let listed: Vec<String> = lines.iter().take(MAX_LISTED).map(Line::to_string).collect();
+    match lines.len() - listed.len() {
+        0 => listed.join(", "),
+        others => format!("{} and {others} more", listed.join(", ")),
     }
 }
 
@@ -308,8 +325,16 @@ impl Source<'_> {
         skipped: &mut Skipped,
         visit: impl FnMut(&Row<'_>, &Line) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
-        let may_have_remarks = true;
-        self.read_rows(may_have_remarks, skipped, visit)
+        self.read_rows(Skip::CommentsAndTotals, skipped, visit)
+    }
+
+    /// Like `for_each_row`, for a caller that keeps all rows, and so can check their totals.
+    pub(super) fn for_each_row_or_total(
+        &self,
+        skipped: &mut Skipped,
+        visit: impl FnMut(&Row<'_>, &Line) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        self.read_rows(Skip::Comments, skipped, visit)
     }
 
     /// Like `for_each_row`, for the second pass. It looks for remarks only if the first pass has
@@ -320,13 +345,17 @@ impl Source<'_> {
         visit: impl FnMut(&Row<'_>, &Line) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
         let source = self.header_line.source;
-        let has_remarks = skipped.remarks.iter().any(|line| line.source == source);
-        self.read_rows(has_remarks, &mut Skipped::default(), visit)
+        let skip = if skipped.remarks.iter().any(|line| line.source == source) {
+            Skip::CommentsAndTotals
+        } else {
+            Skip::Nothing
+        };
+        self.read_rows(skip, &mut Skipped::default(), visit)
     }
 
     fn read_rows(
         &self,
-        may_have_remarks: bool,
+        skip: Skip,
         skipped: &mut Skipped,
         mut visit: impl FnMut(&Row<'_>, &Line) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
@@ -354,7 +383,20 @@ impl Source<'_> {
                 origins: &self.origins,
             };
             // A comment may have been appended since the first pass.
-            if (may_have_remarks || width.is_err()) && remarks.is_remark(&row, &width) {
+            let skip = match width {
+                _ if remarks.is_jmeter_request(&row) => Skip::Nothing,
+                Ok(()) => skip,
+                Err(_) => Skip::CommentsAndTotals,
+            };
+            let is_comment = skip != Skip::Nothing && remarks.is_comment(&row, &width);
+            let total_position = match skip {
+                Skip::CommentsAndTotals if !is_comment => remarks.total_position(&row),
+                _ => None,
+            };
+            if let Some(position) = total_position {
+                *skipped.totals_by_column.entry(position).or_default() += 1;
+            }
+            if is_comment || total_position.is_some() {
                 skipped.remarks.push(line.clone());
                 if skipped.remarks.len() > MAX_SKIPPED {
                     return Err(Refusal::TooManySkipped(MAX_SKIPPED, line));
@@ -423,7 +465,10 @@ impl<'s> RemarkFinder<'s> {
             let columns = zip(header, &source.positions).filter(|(name, _)| is_wanted(name));
             columns.map(|(_, position)| *position).collect()
         };
-        let is_label = |name: &str| choices.explicit_meaning(name) == Some(Meaning::Label);
+        let is_label = |name: &str| {
+            choices.explicit_meaning(name) == Some(Meaning::Label)
+                || choices.without_totals.contains(&normal_name(name))
+        };
         RemarkFinder {
             source,
             header: header.to_vec(),
@@ -437,14 +482,13 @@ impl<'s> RemarkFinder<'s> {
         }
     }
 
-    /// `width` says whether the row has as many fields as the header.
-    fn is_remark(&self, row: &Row<'_>, width: &Result<(), Cause>) -> bool {
-        if self
-            .start_position
+    fn is_jmeter_request(&self, row: &Row<'_>) -> bool {
+        self.start_position
             .is_some_and(|at| begins_number(row.cell(at)))
-        {
-            return false;
-        }
+    }
+
+    /// `width` says whether the row has as many fields as the header.
+    fn is_comment(&self, row: &Row<'_>, width: &Result<(), Cause>) -> bool {
         let mut in_file = self.source.positions.iter().map(|at| row.cell(*at));
         let is_header = in_file.clone().eq(&self.header);
         let first = in_file.next().unwrap_or_default();
@@ -462,33 +506,14 @@ impl<'s> RemarkFinder<'s> {
         let has_digit = |at: &usize| row.cell(*at).contains(char::is_numeric);
         let lacks_times =
             !self.time_positions.is_empty() && !self.time_positions.iter().any(has_digit);
-        let is_trial_number = |at: &usize| row.cell(*at).parse::<u64>().is_ok();
-        let names_total = |at: &usize| is_total(row.cell(*at), self.is_long_form);
-        let is_total = self.total_positions.iter().any(names_total)
-            && !self.trial_positions.iter().any(is_trial_number);
-        is_header || is_comment || lacks_times || is_relative || is_total
+        is_header || is_comment || lacks_times || is_relative
     }
-}
 
-/// Whether a cell marks a row of totals. In a `metric,value` table, `mean` is a metric instead.
-pub(super) fn is_total(cell: &str, is_long_form: bool) -> bool {
-    // These two tests are cheap, and nearly all cells fail one.
-    if cell.bytes().any(|byte| byte.is_ascii_digit()) {
-        return false;
+    /// Returns the position of the row's word for a total, unless the row has a trial number.
+    fn total_position(&self, row: &Row<'_>) -> Option<usize> {
+        let mut positions = self.total_positions.iter().copied();
+        let position = positions.find(|at| has_total_word(row.cell(*at), self.is_long_form))?;
+        let is_trial_number = |at: &usize| row.cell(*at).parse::<u64>().is_ok();
+        (!self.trial_positions.iter().any(is_trial_number)).then_some(position)
     }
-    let is_total_word = |piece: &[u8]| {
-        TOTALS
-            .iter()
-            .any(|word| piece.eq_ignore_ascii_case(word.as_bytes()))
-    };
-    let mut pieces = cell.as_bytes().split(|byte| !byte.is_ascii_alphabetic());
-    if !pieces.any(is_total_word) {
-        return false;
-    }
-    let words = Words::split(cell);
-    let is_total = words
-        .without(&TOTALS)
-        .trim_start_matches("grand")
-        .is_empty();
-    is_total && !(is_long_form && (words.is_statistic() || words.meaning().is_some()))
 }

@@ -11,6 +11,8 @@
 //!    configuration.
 //! 5. A column that changes only where the settings do is a label too, because it is confounded
 //!    with them.
+//!
+//! The number of an election, such as `term`, is measured, unless the trials start again with it.
 
 use super::cells::{UNNAMED, is_number};
 use super::column::{Basis, Column, groups, groups_by, having, positions};
@@ -50,8 +52,14 @@ struct Candidate {
 
 pub(super) fn find(columns: &mut [Column]) -> Result<(), Refusal> {
     columns.iter_mut().for_each(classify_by_name);
-    let candidates = candidates(columns);
+    let mut candidates = candidates(columns);
     let has_trial_numbers = columns.iter().any(is_restarting_trial_number);
+    // Numbers that start again for each `epoch` show that it is a setting.
+    if !has_trial_numbers {
+        candidates.retain(|candidate| {
+            candidate.is_text || !columns[candidate.position].words().is_election_number()
+        });
+    }
     let guessed_value_counts = label_distinguishing_columns(columns, &candidates)?;
     let configurations = label_even_splits(columns, &candidates, has_trial_numbers);
     label_dependent_columns(columns, &candidates, &configurations, &guessed_value_counts);
@@ -59,7 +67,7 @@ pub(super) fn find(columns: &mut [Column]) -> Result<(), Refusal> {
     check_setting_count(varied.count())
 }
 
-fn is_trial_number(column: &Column) -> bool {
+pub(super) fn is_trial_number(column: &Column) -> bool {
     column.meaning == Meaning::Trial && column.varies()
 }
 
@@ -139,9 +147,8 @@ fn label_even_splits(
     has_trial_numbers: bool,
 ) -> Vec<Vec<usize>> {
     let mut configurations = groups_by(columns, Meaning::is_setting);
-    // A rate of failures may be one that the experiment has injected.
     let faults = positions(columns, |column| {
-        column.meaning == Meaning::Errors && column.basis == Basis::ByName && is_round(column)
+        column.may_have_injected_faults() && is_round(column)
     });
     let candidate_positions = candidates.iter().map(|candidate| candidate.position);
     for position in candidate_positions.chain(faults) {

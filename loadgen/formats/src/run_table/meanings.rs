@@ -57,7 +57,7 @@ fn explain_missing_metrics(columns: &[Column], choices: &Choices, listed_names: 
     }
     let time_column = columns.iter().rfind(|column| {
         let words = column.words();
-        let has_time_unit = words.unit().is_some() && !words.has("per");
+        let has_time_unit = words.unit().is_some() && !words.has("per") && !words.may_be_rate();
         has_time_unit || is_request_log && VALUES.iter().any(|word| words.has(word))
     });
     match time_column {

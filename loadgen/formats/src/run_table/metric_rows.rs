@@ -71,7 +71,14 @@ impl<'c> MetricRows<'c> {
         let metrics = &self.names.texts;
         let metric = self.selected(choices).map(|selected| selected.name);
         let first_time_metric = metrics.iter().find(|name| names_time(name));
-        let metric = metric.as_ref().or(first_time_metric).unwrap_or(&metrics[0]);
+        let first_besides_rates = metrics
+            .iter()
+            .find(|name| !Words::split(name).may_be_rate());
+        let metric = metric
+            .as_ref()
+            .or(first_time_metric)
+            .or(first_besides_rates)
+            .unwrap_or(&metrics[0]);
         let unit = Words::split(metric)
             .unit()
             .or(choices.unit)
@@ -147,5 +154,5 @@ fn names_time(name: &str) -> bool {
     let words = Words::split(name);
     words.meaning() == Some(Meaning::Latency)
         || words.has("latency duration")
-        || words.unit().is_some()
+        || words.unit().is_some() && !words.may_be_rate()
 }

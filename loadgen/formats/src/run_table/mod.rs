@@ -14,12 +14,15 @@
 //! | `pooling.rs` | a request log without its guessed split |
 //! | `metric_rows.rs` | logs with a row for each metric |
 //! | `cells.rs`, `long_form.rs` | the cells of a file, also of one with the columns `metric,value` |
+//! | `totals.rs` | rows that sum up other rows |
+//! | `merged_cells.rs` | refuses the merged cells of a spreadsheet |
 //! | `column.rs`, `decimal.rs`, `spelling.rs` | a column, its decimal mark, and whether it has numbers |
 //! | `names.rs`, `choices.rs` | what names usually mean, and what `--columns` says |
 //! | `meanings.rs`, `labels.rs` | the meaning of each column: by its name, and then by its cells |
 //! | `named_settings.rs` | the columns of runs that a command uses as settings |
 //! | `trials.rs` | refuses runs that may not be trials of one configuration |
 //! | `flaws.rs` | runs that failed or are cut off |
+//! | `copies.rs` | rows that only copy another trial |
 //! | `run_errors.rs` | the failed operations of runs |
 //! | `error.rs` | errors |
 
@@ -27,6 +30,7 @@ mod aggregates;
 mod cells;
 mod choices;
 mod column;
+mod copies;
 mod decimal;
 mod error;
 mod failures;
@@ -39,6 +43,7 @@ mod labels;
 mod latencies;
 mod long_form;
 mod meanings;
+mod merged_cells;
 mod metric_rows;
 mod named_settings;
 mod names;
@@ -60,6 +65,7 @@ mod status_conflicts;
 mod survey;
 mod throughput;
 mod timeline;
+mod totals;
 mod trials;
 
 use std::iter::zip;
@@ -90,6 +96,8 @@ pub use run_errors::RunErrors;
 pub use status_conflicts::{ConflictCounts, StatusConflict};
 pub use throughput::{Obstacle, Throughput, Uncertainty};
 pub use timeline::Pause;
+
+use crate::csv_reader::normal_name;
 
 /// The most configurations. Each is drawn once for each of its settings.
 const MAX_CONFIGURATIONS: usize = 1_000;
@@ -131,7 +139,13 @@ impl RunTable {
                 let (sources, columns) = files::open(paths, &choices)?;
                 requests::read(&sources, &columns, &choices)?
             }
-            Some(RowKind::Request) => requests::read(&sources, &columns, choices)?,
+            Some(RowKind::Request) => {
+                let log = requests::read(&sources, &columns, choices)?;
+                match with_kinds_named_like_totals(choices, &log) {
+                    Some(changed) => RunTable::read(paths, &changed)?,
+                    None => log,
+                }
+            }
             _ => read_clear_trials(&sources, &columns, choices)?,
         })
     }
@@ -239,6 +253,20 @@ fn pick<T: Clone>(items: &[T], positions: &[usize]) -> Vec<T> {
         .collect()
 }
 
+/// Returns the choices with which to read a log again, if a word such as `sum` stands in so many
+/// rows that it names a kind of request.
+fn with_kinds_named_like_totals(choices: &Choices, log: &RunTable) -> Option<Choices> {
+    let mut totals = log.skipped.totals_by_column.iter();
+    let (position, _) = totals.find(|(position, count)| {
+        **count >= MIN_REQUESTS && log.columns[**position].meaning != Meaning::Trial
+    })?;
+    let mut changed = choices.clone();
+    changed
+        .without_totals
+        .push(normal_name(&log.columns[*position].name));
+    Some(changed)
+}
+
 /// Reads runs with the settings that the command names, and keeps the trials that it selects.
 fn read_clear_trials(
     sources: &[Source<'_>],
@@ -307,6 +335,7 @@ fn read_trials(
         return Err(Refusal::NoRows);
     }
     labels::find(&mut columns)?;
+    merged_cells::refuse(having(&columns, Meaning::is_setting))?;
     // Refuse the wrong kind of file first, so that the user does not fix its cells in vain.
     if choices.each_row.is_none() {
         refuse_request_log(&columns)?;

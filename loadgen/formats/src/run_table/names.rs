@@ -130,6 +130,12 @@ const DERIVED: &str = "min max std stdev stddev sd dev deviation var variance ci
 const SCALES: &str = "k m thousand thousands million millions kops ktps kqps krps kreq mops tpm rpm kb kib mb mib gb gib \
     kbps mbps gbps kbit mbit gbit bits byte bytes kbits mbits gbits kbytes mbytes gbytes bps x1000 normalized relative";
 
+/// Short words for what a rate counts, as in `tok_s`.
+const ITEMS: &str = "req msg tx txn tok img it";
+
+/// Words for a rate of something else than operations.
+const SPEEDS: &str = "rate speed bandwidth bw goodput";
+
 /// Quantities other than latency that have a mean and percentiles.
 const NON_LATENCIES: &str = "cpu mem memory rss heap size length depth count per";
 
@@ -242,6 +248,39 @@ impl Words {
     /// Whether the whole name is one of the `FAILURE_SHARES`.
     fn is_failure_share(&self) -> bool {
         list_contains(FAILURE_SHARES, &self.0.join("_"))
+    }
+
+    /// Whether the name is that of a number that each election raises, such as `new_term`.
+    pub(super) fn is_election_number(&self) -> bool {
+        let mut nouns = self
+            .0
+            .iter()
+            .filter(|word| !list_contains("id no nr number", word));
+        let noun = nouns.next_back();
+        noun.is_some_and(|noun| list_contains("term epoch view", noun))
+            && !self.has("per max num")
+            && !self.suggests_setting()
+    }
+
+    /// Whether the column may say which node won an election. `leader_timeout_ms` does not.
+    pub(super) fn may_name_leader(&self) -> bool {
+        self.has("leader winner") && self.unit().is_none() && !self.suggests_setting()
+    }
+
+    /// Whether a name with a unit of time may be that of a rate, as `read_mib_s` and `ops/ms` are.
+    pub(super) fn may_be_rate(&self) -> bool {
+        let is_divided = |[amount, time]: &[String; 2]| match unit(time) {
+            Some(Unit::S) => {
+                let is_plural = amount.ends_with('s') && !amount.ends_with("ss");
+                is_plural || list_contains(SCALES, amount) || list_contains(ITEMS, amount)
+            }
+            Some(_) => list_contains("per ops", amount),
+            None => false,
+        };
+        let names_time = self.has(LATENCIES) || self.has("time duration elapsed");
+        self.has_per_second("per")
+            || !names_time
+                && (self.has(RATES) || self.has(SPEEDS) || self.0.array_windows().any(is_divided))
     }
 
     /// Whether a word suggests a setting.
@@ -405,7 +444,8 @@ impl Words {
         }
         // `writes_s` may be a rate.
         let is_plural_s = |pair: &[String]| pair[0].ends_with('s') && pair[1] == "s";
-        let has_unit = self.unit().is_some() && !self.0.windows(2).any(is_plural_s);
+        let has_unit =
+            self.unit().is_some() && !self.0.windows(2).any(is_plural_s) && !self.may_be_rate();
         let is_time = has_unit || self.has(LATENCIES) || self.has("rtt time");
         let is_digits = |at: usize| {
             self.0

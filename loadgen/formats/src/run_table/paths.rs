@@ -13,6 +13,9 @@ use crate::settings::Setting;
 /// The name of the column for the parts of a path that are not named numbers.
 const FILE_COLUMN: &str = "file";
 
+/// The name of the column for the number at the end of each path.
+const NUMBER_COLUMN: &str = "file_number";
+
 /// The name of the column for the NAME of `NAME=FILE`.
 pub(super) const NAME_COLUMN: &str = "experiment";
 
@@ -47,10 +50,34 @@ pub(super) fn read(paths: &[PathBuf], wanted: &[&str]) -> Vec<PathColumn> {
     let wants_file = wanted
         .iter()
         .any(|name| column_name(name).starts_with(FILE_COLUMN));
-    if wants_file && !wants_claim {
+    let mut columns = if wants_file && !wants_claim {
         unclaimed
     } else {
         claimed
+    };
+    let wants_number = wanted.iter().any(|name| column_name(name) == NUMBER_COLUMN);
+    if wants_number && !has(&columns, NUMBER_COLUMN) {
+        rename_last_numbers(&mut columns, paths);
+    }
+    columns
+}
+
+/// Gives the name `file_number` to the numbers of `raft_1.csv` and `raft_2.csv`, which otherwise
+/// have the name `raft`.
+fn rename_last_numbers(columns: &mut [PathColumn], paths: &[PathBuf]) {
+    let parse = |text: &str| text.parse::<u64>().ok();
+    let last_numbers: Vec<_> = paths
+        .iter()
+        .map(|path| parse(&last_number(path)?))
+        .collect();
+    let has_last_numbers = |column: &&mut PathColumn| {
+        let numbers = column.values.iter().map(|value| parse(value));
+        numbers.eq(last_numbers.iter().copied())
+    };
+    if !last_numbers.contains(&None)
+        && let Some(column) = columns.iter_mut().rfind(has_last_numbers)
+    {
+        column.name = NUMBER_COLUMN.to_owned();
     }
 }
 
@@ -184,7 +211,7 @@ fn file_columns(paths: &[Vec<Field>]) -> Vec<PathColumn> {
     }
     vec![
         PathColumn::new(FILE_COLUMN, words),
-        PathColumn::new(&format!("{FILE_COLUMN}_number"), numbers),
+        PathColumn::new(NUMBER_COLUMN, numbers),
     ]
 }
 

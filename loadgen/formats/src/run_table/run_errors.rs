@@ -1,5 +1,7 @@
 //! Reads how many operations failed in a table of runs: a share, or a count with or without a total.
 
+use std::iter::zip;
+
 use super::RunTable;
 use super::column::{Basis, Column};
 use super::names::Meaning;
@@ -19,22 +21,53 @@ impl Column {
     /// Whether a column of errors may hold error bars instead. Only its name suggests failures: no
     /// value is 0, and some are no counts.
     pub fn may_have_error_bars(&self) -> bool {
+        !self.is_chosen_outcome() && self.resembles_error_bars()
+    }
+
+    fn resembles_error_bars(&self) -> bool {
         let mut numbers = self.numbers.iter().flatten();
         matches!(normal_name(&self.name).as_str(), "error" | "err")
-            && !self.is_chosen_outcome()
             && !self.has_percent_cells()
             && !self.has_text()
             && !self.is_whole()
             && numbers.all(|number| *number > 0.0)
     }
 
-    /// Whether the column is k6's fraction of failed requests. A script may save their count under
-    /// the same name.
-    fn is_k6_fraction(&self) -> bool {
+    /// Whether the column has fractions under a name that scripts also use for a count, such as
+    /// k6's `http_req_failed`.
+    fn has_bare_fractions(&self) -> bool {
         let mut numbers = self.numbers.iter().flatten();
-        normal_name(&self.name) == "http_req_failed"
-            && !self.is_whole()
+        matches!(
+            normal_name(&self.name).as_str(),
+            "error" | "err" | "http_req_failed"
+        ) && !self.is_whole()
             && numbers.all(|number| (0.0..=1.0).contains(number))
+    }
+
+    /// Whether some cells have percentages and others numbers above 0, and the name does not say
+    /// what these are.
+    pub fn mixes_percentages_with_numbers(&self) -> bool {
+        self.has_percent_cells()
+            && !self.is_named_percent()
+            && self.plain_numbers().any(|number| number > 0.0)
+    }
+
+    /// Whether the plain numbers among percentages of errors may be fractions, as in `0.1%` and
+    /// `0.31`. They are then read as fractions, which is the worse case.
+    pub fn may_mix_percentages_with_fractions(&self) -> bool {
+        self.meaning != Meaning::Successes
+            && self.mixes_percentages_with_numbers()
+            && self.plain_numbers().all(|number| number <= 1.0)
+    }
+
+    fn plain_numbers(&self) -> impl Iterator<Item = f64> {
+        zip(&self.texts, &self.numbers)
+            .filter(|(text, _)| !text.ends_with('%'))
+            .filter_map(|(_, number)| *number)
+    }
+
+    fn is_named_percent(&self) -> bool {
+        self.name.contains('%') || self.words().has("pct percent percentage")
     }
 
     fn is_chosen_outcome(&self) -> bool {
@@ -56,10 +89,15 @@ impl RunTable {
             .collect()
     }
 
+    /// Like [`RunTable::run_errors`], for the `rows` of one configuration.
+    pub fn errors_in(&self, outcome: &Column, rows: &[usize]) -> Option<RunErrors> {
+        self.scale(outcome).read(outcome, rows)
+    }
+
     /// Whether a column has any error in these rows, or lacks any success.
     pub fn has_failures(&self, outcome: &Column, rows: &[usize]) -> bool {
         if outcome.meaning == Meaning::Successes {
-            let errors = self.scale(outcome).read(outcome, rows);
+            let errors = self.errors_in(outcome, rows);
             matches!(errors, Some(RunErrors::Percent(percent)) if percent > 0.0)
         } else {
             outcome.numbers_in(rows).iter().any(|number| *number > 0.0)
@@ -68,9 +106,7 @@ impl RunTable {
 
     fn scale(&self, outcome: &Column) -> Scale<'_> {
         let words = outcome.words();
-        let states_percent = outcome.name.contains('%')
-            || words.has("pct percent percentage")
-            || outcome.has_percent_cells();
+        let states_percent = outcome.is_named_percent() || outcome.has_percent_cells();
         let states_share = states_percent || words.is_share();
         let exceeds = |limit: f64| outcome.numbers.iter().any(|number| *number > Some(limit));
         let full = if states_percent || exceeds(1.0) {
@@ -86,12 +122,16 @@ impl RunTable {
             } else {
                 Scale::Successes { full }
             }
+        } else if outcome.may_mix_percentages_with_fractions() {
+            Scale::PercentOrFraction
         } else if states_percent {
             Scale::Percent
-        } else if outcome.is_k6_fraction() {
+        } else if outcome.has_bare_fractions() {
             Scale::Rate { full: 1.0 }
-        } else if outcome.may_have_error_bars() {
+        } else if outcome.may_have_error_bars() && exceeds(100.0) {
             Scale::Unusable
+        } else if outcome.resembles_error_bars() && !exceeds(100.0) {
+            Scale::Percent
         } else if words.has_per_second("per") {
             let rate = self.only_column(|column| column.meaning == Meaning::Rate);
             rate.map_or(Scale::Other, Scale::PartOf)
@@ -132,6 +172,8 @@ enum Scale<'t> {
     /// Successful operations, with the column of all operations.
     SuccessCount(&'t Column),
     Percent,
+    /// A cell without `%` is a fraction.
+    PercentOrFraction,
     /// An error rate without a unit.
     Rate {
         full: f64,
@@ -140,7 +182,7 @@ enum Scale<'t> {
     /// throughput.
     PartOf(&'t Column),
     Other,
-    /// Successes without a total, or error bars.
+    /// Successes without a total, or error bars that can be no share.
     Unusable,
 }
 
@@ -156,6 +198,17 @@ impl Scale<'_> {
                 RunErrors::Percent(100.0 - percent_of(outcome, total, rows)?)
             }
             Scale::Percent => RunErrors::Percent(mean),
+            Scale::PercentOrFraction => {
+                let percents = rows.iter().filter_map(|row| {
+                    let factor = if outcome.texts[*row].ends_with('%') {
+                        1.0
+                    } else {
+                        100.0
+                    };
+                    Some(factor * outcome.numbers[*row]?)
+                });
+                RunErrors::Percent(percents.sum::<f64>() / trials.len() as f64)
+            }
             Scale::Rate { full } => RunErrors::Percent(100.0 * mean / full),
             Scale::PartOf(total) => share(total).unwrap_or(RunErrors::Amount(highest)),
             Scale::Other => RunErrors::Amount(highest),

@@ -41,6 +41,13 @@ pub(super) enum Stamp {
     Ambiguous,
 }
 
+impl Stamp {
+    /// Whether the times may also be ends, although they are read as starts.
+    pub(super) fn is_assumed(self) -> bool {
+        matches!(self, Stamp::Unstated | Stamp::Ambiguous)
+    }
+}
+
 /// Returns the stamp of the column at `time`. Each column holds only its distinct values, from the
 /// first pass.
 pub(super) fn find(
@@ -62,7 +69,7 @@ pub(super) fn find(
     match &columns[layout.metric].texts[..] {
         [name] if K6_CONNECTION_STARTS.contains(&name.as_str()) => Ok(Stamp::Start),
         [name] if name == K6_SESSION_DURATION => {
-            let mut stamp = Stamp::Unstated;
+            let mut stamp = Stamp::Start;
             for source in sources {
                 match Sessions::read(source, survey, &layout, time)?.stamp() {
                     Stamp::End => return Ok(Stamp::End),
@@ -157,8 +164,7 @@ impl Sessions {
         let count_first = |times: &[u64]| times.partition_point(|time| *time <= first_ns);
         match (starts_fit, ends_fit) {
             (false, true) => Stamp::End,
-            // A log of ends may look like this too, if its first rows were cut off.
-            (true, false) => Stamp::Unstated,
+            (true, false) => Stamp::Start,
             // Both fit if each user opens a session as soon as the previous one ends. But with
             // starts, some of the very first sessions would never have ended.
             (true, true) if count_first(&self.stamps_ns) < count_first(&self.handshakes_ns) => {

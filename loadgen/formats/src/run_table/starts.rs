@@ -37,6 +37,8 @@ pub(super) struct Starts {
 
 pub(super) struct Times {
     pub(super) timeline: Timeline,
+    /// The same times as ends, if it is only assumed that they are starts.
+    pub(super) as_ends: Option<Timeline>,
     pub(super) other_unit: Option<OtherUnit>,
     /// Whether the user has chosen the column of trials, or it has that name.
     pub(super) has_stated_trials: bool,
@@ -103,6 +105,7 @@ impl Starts {
             reader: StartTimes::default(),
             times: Ok(Times {
                 timeline: Timeline::new(file_count),
+                as_ends: stamp.is_assumed().then(|| Timeline::new(file_count)),
                 other_unit: OtherUnit::find(column, file_count),
                 has_stated_trials: columns.iter().any(states_trials),
                 stamp,
@@ -153,6 +156,13 @@ impl Starts {
         if let Some(other) = &mut times.other_unit {
             other.add(request(other.convert(logged_ns)), line);
         }
+        if let Some(as_ends) = &mut times.as_ends {
+            let ended = Request {
+                in_flight: in_flight(logged_ns, latency_ns, true),
+                ..request(logged_ns)
+            };
+            as_ends.add(ended, line)?;
+        }
         times.timeline.add(request(logged_ns), line)
     }
 
@@ -171,6 +181,9 @@ impl Starts {
         self.reader.begin_file();
         if let Ok(times) = &mut self.times {
             times.timeline.end_file();
+            if let Some(as_ends) = &mut times.as_ends {
+                as_ends.end_file();
+            }
             if let Some(other) = &mut times.other_unit
                 && let Some(timeline) = &mut other.timeline
             {

@@ -3,12 +3,12 @@
 
 use std::iter::zip;
 
-use super::gaps::{Configuration, MIN_REQUESTS, OwnTime, ThreadSteps};
+use super::gaps::{Configuration, MIN_REQUESTS, ThreadSteps};
 use super::names::Unit;
 use super::span::{self, SECOND_NS, Span};
 use super::stamps::Stamp;
 use super::starts::{OtherUnit, Times};
-use super::timeline::{FileTimes, MINUTE_S, Pause, Timeline};
+use super::timeline::{MINUTE_S, Pause, Timeline};
 
 /// An error of one part in this many is tolerated: 5 %.
 const TOLERANCE_PARTS: u64 = 20;
@@ -20,9 +20,6 @@ pub struct Throughput {
     pub per_s: Result<f64, Obstacle>,
     /// Why the value may be wrong.
     pub uncertainties: Vec<Uncertainty>,
-    /// Whether the times were read as starts without evidence, and the value may be over 5 % off if
-    /// they are ends.
-    pub relies_on_assumed_starts: bool,
 }
 
 /// Why the times of some requests give no throughput.
@@ -60,8 +57,13 @@ pub enum Uncertainty {
         /// The step of the times.
         step_s: u64,
     },
-    /// k6 may have stamped each WebSocket session at its start or at its end, and some are long.
-    StartsOrEnds,
+    /// The log does not say whether its times are starts or ends, and the two readings differ.
+    StartsOrEnds {
+        /// The throughput if they are ends.
+        as_ends_per_s: f64,
+        /// Whether the times are those of k6's WebSocket sessions.
+        are_k6_sessions: bool,
+    },
     /// The header of the times names another unit than their size suggests.
     OtherUnit {
         /// The unit in which the times were read.
@@ -76,18 +78,20 @@ pub enum Uncertainty {
 /// Computes the throughputs of a log.
 pub(super) struct Meter<'l> {
     main: Reading<'l>,
+    /// The times as ends, if it is only assumed that they are starts.
+    as_ends: Option<Reading<'l>>,
+    stamp: Stamp,
     other_unit: Option<&'l OtherUnit>,
     /// The times in the other unit.
     other: Option<Reading<'l>>,
 }
 
-/// The times of a log in one unit.
+/// One way to read the times of a log.
 struct Reading<'l> {
     timeline: &'l Timeline,
     /// One for each file.
     steps: Vec<ThreadSteps<'l>>,
     has_stated_trials: bool,
-    stamp: Stamp,
 }
 
 impl Throughput {
@@ -102,7 +106,6 @@ impl From<Obstacle> for Throughput {
         Throughput {
             per_s: Err(obstacle),
             uncertainties: Vec::new(),
-            relies_on_assumed_starts: false,
         }
     }
 }
@@ -115,6 +118,8 @@ impl<'l> Meter<'l> {
         let reading = |timeline| Reading::new(timeline, threads, times);
         Meter {
             main: reading(&times.timeline),
+            as_ends: times.as_ends.as_ref().map(reading),
+            stamp: times.stamp,
             other_unit,
             other: other_timeline.map(reading),
         }
@@ -123,6 +128,16 @@ impl<'l> Meter<'l> {
     /// Returns the throughput of some rows together, which have this many successes.
     pub(super) fn throughput(&self, rows: &[usize], successes: usize) -> Throughput {
         let mut throughput = self.main.throughput(rows, successes);
+        if let Some(per_s) = throughput.value()
+            && let Some(as_ends) = &self.as_ends
+            && let Some(as_ends_per_s) = as_ends.throughput(rows, successes).value()
+            && (per_s - as_ends_per_s).abs() > as_ends_per_s / TOLERANCE_PARTS as f64
+        {
+            throughput.uncertainties.push(Uncertainty::StartsOrEnds {
+                as_ends_per_s,
+                are_k6_sessions: self.stamp == Stamp::Ambiguous,
+            });
+        }
         if let Some(unit) = self.other_unit {
             // The other uncertainties depend on the unit.
             throughput.uncertainties = vec![Uncertainty::OtherUnit {
@@ -137,7 +152,6 @@ impl<'l> Meter<'l> {
         if successes == 0 {
             // This value does not depend on the time.
             throughput.uncertainties.clear();
-            throughput.relies_on_assumed_starts = false;
         }
         throughput
     }
@@ -154,7 +168,6 @@ impl<'l> Reading<'l> {
             timeline,
             steps: steps.collect(),
             has_stated_trials: times.has_stated_trials,
-            stamp: times.stamp,
         }
     }
 
@@ -163,7 +176,6 @@ impl<'l> Reading<'l> {
         let mut certain = Vec::new();
         let mut requests = 0;
         let mut rounding_uncertainty = None;
-        let mut stamp_matters = false;
         for (file, steps) in zip(&self.timeline.files, &self.steps) {
             let configuration = Configuration {
                 file,
@@ -181,7 +193,6 @@ impl<'l> Reading<'l> {
                 Ok(uncertainty) => rounding_uncertainty = rounding_uncertainty.or(uncertainty),
                 Err(obstacle) => return obstacle.into(),
             }
-            stamp_matters |= has_long_latency(file, rows, &time);
             requests += time.requests;
             counted.extend(time.counted);
             certain.extend(time.certain);
@@ -207,27 +218,11 @@ impl<'l> Reading<'l> {
             uncertainties.push(Uncertainty::FewRequests);
         }
         uncertainties.extend(rounding_uncertainty);
-        if stamp_matters && self.stamp == Stamp::Ambiguous {
-            uncertainties.push(Uncertainty::StartsOrEnds);
-        }
         Throughput {
             per_s: Ok(value),
             uncertainties,
-            relies_on_assumed_starts: stamp_matters && self.stamp == Stamp::Unstated,
         }
     }
-}
-
-/// Whether the longest latency of some rows exceeds 5 % of their mean span. Reading ends as starts
-/// changes the length of each span by at most that latency.
-fn has_long_latency(file: &FileTimes, rows: &[usize], time: &OwnTime) -> bool {
-    // A few requests among others, such as a login, have a short span and their own warning.
-    if time.requests < MIN_REQUESTS && time.requests < file.requests.iter().sum() {
-        return false;
-    }
-    let mean_span_ns = span::total_ns(&time.counted) / time.counted.len() as u64;
-    let mut latencies = rows.iter().filter_map(|row| file.longest_ns.get(*row));
-    latencies.any(|longest_ns| *longest_ns > mean_span_ns / TOLERANCE_PARTS)
 }
 
 /// Checks that the spans of a file are long enough for times that are multiples of `step_s`.

@@ -54,8 +54,6 @@ pub struct Pause {
 pub(super) struct FileTimes {
     /// The number of requests of each row. Like the other lists, it ends with the file's last row.
     pub(super) requests: Vec<usize>,
-    /// The longest latency of each row.
-    pub(super) longest_ns: Vec<u64>,
     /// The spans of each row's slots. A slot has the requests that start in the same second, so it
     /// hides no gap of a second. A file with too many slots has longer ones.
     pub(super) slots: Vec<Vec<Span>>,
@@ -78,7 +76,6 @@ struct BusyTime {
 /// The file that is being read.
 struct OpenFile {
     requests: Vec<usize>,
-    longest_ns: Vec<u64>,
     minutes: FxHashMap<u64, BusyTime>,
     /// By row and number.
     slots: FxHashMap<(usize, u64), Span>,
@@ -119,11 +116,8 @@ impl Timeline {
         let file = &mut self.current;
         if file.requests.len() <= request.row {
             file.requests.resize(request.row + 1, 0);
-            file.longest_ns.resize(request.row + 1, 0);
         }
         file.requests[request.row] += 1;
-        let longest_ns = &mut file.longest_ns[request.row];
-        *longest_ns = request.in_flight.ns().max(*longest_ns);
         file.add_to_step(request.logged_ns);
         file.add_to_slot(request, self.max_file_slots);
         file.add_to_trial(request, self.max_file_slots);
@@ -155,7 +149,6 @@ impl Timeline {
         }
         self.files.push(FileTimes {
             requests: file.requests,
-            longest_ns: file.longest_ns,
             slots,
             trials: by_row(trials.map(|((row, trial), span)| (row, (trial, span)))),
             pauses: pauses(file.minutes.into_values().collect()),
@@ -168,7 +161,6 @@ impl Default for OpenFile {
     fn default() -> OpenFile {
         OpenFile {
             requests: Vec::new(),
-            longest_ns: Vec::new(),
             minutes: FxHashMap::default(),
             slots: FxHashMap::default(),
             slot_doublings: 0,
@@ -263,7 +255,7 @@ fn pauses(minutes: Vec<BusyTime>) -> Vec<Pause> {
         .collect()
 }
 
-fn greatest_common_divisor(mut one: u64, mut other: u64) -> u64 {
+pub(super) fn greatest_common_divisor(mut one: u64, mut other: u64) -> u64 {
     while other > 0 {
         (one, other) = (other, one % other);
     }

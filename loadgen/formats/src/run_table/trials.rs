@@ -7,13 +7,11 @@ use super::RunTable;
 use super::choices::option;
 use super::column::{Basis, Column, groups, groups_by, having};
 use super::error::Refusal;
-use super::files::Line;
+use super::files::{Line, list_lines};
 use super::flaws::Flaw;
-use super::labels::{is_monotonic, is_restarting_trial_number};
+use super::labels::{is_monotonic, is_restarting_trial_number, is_trial_number};
+use super::merged_cells;
 use super::names::{Meaning, is_missing};
-
-/// The most line numbers in a message.
-const MAX_LINES: usize = 4;
 
 /// Numbers that differ by a smaller factor are more likely a measurement that drifts than a sweep.
 const MIN_SWEEP_SPREAD: f64 = 1.2;
@@ -83,11 +81,10 @@ pub(super) struct RepeatedTrials {
 
 impl fmt::Display for RepeatedTrials {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let lines: Vec<String> = self.lines.iter().map(Line::to_string).collect();
         write!(
             out,
             "lines {} have the same settings and the same trial number in column {:?}. ",
-            lines.join(", "),
+            list_lines(&self.lines),
             self.trial_names[0]
         )?;
         match &self.missed_setting {
@@ -114,13 +111,20 @@ fn options(meaning: Meaning, names: &[String]) -> String {
     all.join(" ")
 }
 
+/// Returns the columns of the files that number the trials. A seed that is constant in each
+/// configuration numbers none.
+pub(super) fn trial_columns<'c>(
+    columns: &'c [Column],
+    configurations: &[Vec<usize>],
+) -> Vec<&'c Column> {
+    having(columns, |meaning| meaning == Meaning::Trial)
+        .filter(|column| !column.is_from_path && column.varies_in(configurations))
+        .collect()
+}
+
 /// Refuses rows that have the same settings and the same trial number.
 pub(super) fn refuse_repeated(table: &RunTable) -> Result<(), Refusal> {
-    // A seed that is constant in each configuration numbers no trials.
-    let trials: Vec<&Column> = (table.columns.iter())
-        .filter(|column| column.meaning == Meaning::Trial && !column.is_from_path)
-        .filter(|column| column.varies_in(&table.configurations))
-        .collect();
+    let trials = trial_columns(&table.columns, &table.configurations);
     let Some(trial) = trials.first() else {
         return Ok(());
     };
@@ -141,13 +145,16 @@ pub(super) fn refuse_repeated(table: &RunTable) -> Result<(), Refusal> {
     {
         return Err(Refusal::Requests(latency.name.clone()));
     }
+    // Empty cells may have kept a setting from being recognized.
+    let unknown = table.columns.iter().filter(|column| column.is_unknown());
+    merged_cells::refuse(unknown.filter(|column| !column.words().is_incidental(true)))?;
     let missed_setting = (table.columns.iter())
         .filter(|column| column.basis != Basis::Chosen)
         .filter(|column| column.varies_in(&repeated) && !column.frequencies().contains(&1))
         .min_by_key(|column| column.frequencies().len());
     let lines = rows.iter().map(|row| trial.lines[*row].clone());
     Err(Refusal::RepeatedTrials(RepeatedTrials {
-        lines: lines.take(MAX_LINES).collect(),
+        lines: lines.collect(),
         trial_names: trials.iter().map(|column| column.name.clone()).collect(),
         is_chosen: trials.iter().any(|column| column.basis == Basis::Chosen),
         missed_setting: missed_setting.map(|column| column.name.clone()),
@@ -160,7 +167,40 @@ pub(super) fn unclear_columns(table: &RunTable) -> Option<UnclearColumns> {
     if table.columns.iter().any(is_restarting_trial_number) {
         return None;
     }
-    splitting_counts(&table.columns).or_else(|| averaged_settings(table))
+    splitting_leaders(&table.columns)
+        .or_else(|| splitting_counts(&table.columns))
+        .or_else(|| averaged_settings(table))
+}
+
+/// Finds the labels that may only record who won an election, if they split a configuration.
+/// Without trial numbers, a split into equal parts is taken as planned.
+fn splitting_leaders(columns: &[Column]) -> Option<UnclearColumns> {
+    let may_be_leader = |column: &Column| {
+        column.words().may_name_leader() && column.basis != Basis::Chosen && !column.is_from_path
+    };
+    let settings = having(columns, Meaning::is_setting).filter(|column| !may_be_leader(column));
+    let configurations = groups(columns[0].texts.len(), settings);
+    let leaders: Vec<&Column> = columns
+        .iter()
+        .filter(|column| may_be_leader(column) && column.varies_in(&configurations))
+        .filter(|column| {
+            column.meaning == Meaning::Label || column.is_unknown() && column.has_text()
+        })
+        .filter(|column| !column.names_failed_runs())
+        .collect();
+    let is_numbered = columns.iter().any(is_trial_number);
+    let is_unclear = |column: &&Column| {
+        let is_planned =
+            !is_numbered && tallies(column, &configurations).iter().all(has_equal_parts);
+        column.meaning == Meaning::Label && !is_planned
+    };
+    if !leaders.iter().any(is_unclear) {
+        return None;
+    }
+    UnclearColumns::new(
+        "may be a setting, or only record who won in each trial",
+        &leaders,
+    )
 }
 
 /// Finds the guessed labels that look like a measured count, such as the leader changes in a run.
@@ -191,6 +231,8 @@ fn averaged_settings(table: &RunTable) -> Option<UnclearColumns> {
     let mut metrics: Vec<&Column> = table.columns.iter().collect();
     metrics.retain(|column| may_be_setting(column) && column.varies_in(&table.configurations));
     let evidence = if let [rows] = &table.configurations[..] {
+        let is_numbered = table.columns.iter().any(is_trial_number);
+        metrics.retain(|column| !(is_numbered && column.meaning == Meaning::Errors));
         metrics.retain(|column| column.is_whole() && is_planned_sweep(column, rows));
         "changes in regular steps, so its rows may not be trials"
     } else {
@@ -203,12 +245,12 @@ fn averaged_settings(table: &RunTable) -> Option<UnclearColumns> {
     UnclearColumns::new(evidence, &metrics)
 }
 
-/// `failures` may count the faults that the experiment has injected.
 fn may_be_setting(column: &Column) -> bool {
     let words = column.words();
-    let may_be_faults =
-        column.meaning == Meaning::Errors && column.basis == Basis::ByName && !column.has_text();
-    (column.is_other_metric() || may_be_faults) && !words.is_metric_name() && !words.is_clock()
+    (column.is_other_metric() || column.may_have_injected_faults() && !column.has_text())
+        && !words.is_metric_name()
+        && !words.is_clock()
+        && !words.is_election_number()
 }
 
 /// How often each text occurs in one configuration.
@@ -217,7 +259,7 @@ type Tally<'c> = BTreeMap<&'c str, usize>;
 fn tallies<'c>(column: &'c Column, configurations: &[Vec<usize>]) -> Vec<Tally<'c>> {
     let tally = |rows: &Vec<usize>| {
         let mut tally = Tally::new();
-        for row in rows.iter().filter(|row| column.numbers[**row].is_some()) {
+        for row in rows.iter().filter(|row| !is_missing(&column.texts[**row])) {
             *tally.entry(&column.texts[*row]).or_default() += 1;
         }
         tally

@@ -1,0 +1,120 @@
+//! Totals and merged cells are neither runs nor labels, and a label that sounds like a total stays.
+
+use super::trials::{as_log, column, rates, refusal, write};
+use crate::query::{query, table};
+
+#[test]
+fn merged_cells_are_refused_with_their_lines() {
+    let dir = tempfile::tempdir().unwrap();
+    for (lines, name) in [
+        (
+            "system,nodes,tps raft,3,9010 ,5,8720 ,7,8500 paxos,3,1610 ,5,1220 ,7,1050",
+            "system",
+        ),
+        (
+            "nodes,clients,tps 3,1,901 ,8,872 ,64,850 5,1,161 ,8,122 ,64,105",
+            "nodes",
+        ),
+        (
+            "zork,run,tps 8,1,901 ,2,872 ,3,850 64,1,161 ,2,122 ,3,105",
+            "zork",
+        ),
+    ] {
+        let message = refusal(&query(&write(dir.path(), lines)));
+        assert!(
+            message.contains(&format!("{name:?} seems to have merged")),
+            "{message}"
+        );
+        assert!(message.contains("3, 4, 6, 7"), "{message}");
+    }
+}
+
+#[test]
+fn an_empty_cell_can_be_a_label() {
+    let dir = tempfile::tempdir().unwrap();
+    for (lines, expected) in [
+        ("fault,tps kill,50 ,90 kill,52 ,92", "51 91"),
+        ("fault,tps ,90 kill,50 ,92 pause,70 ,94", "50 70 92"),
+        ("fault,tps kill,50 kill,52 ,90 pause,70 ,92", "51 70 91"),
+    ] {
+        let found = rates(&query(&write(dir.path(), lines)));
+        let mut found: Vec<&str> = found.split(' ').collect();
+        found.sort_unstable();
+        assert_eq!(found.join(" "), expected, "{lines}");
+    }
+}
+
+#[test]
+fn a_configuration_that_is_named_like_a_total_stays() {
+    let dir = tempfile::tempdir().unwrap();
+    for (lines, expected) in [
+        (
+            "load,tps low,510 low,530 average,2010 average,2050 high,6010 high,6030",
+            "520 2030 6020",
+        ),
+        ("query,tps min,700 max,720 sum,650", "700 720 650"),
+        ("query,tps min,700 avg,703 max,720", "700 703 720"),
+        (
+            "order,tps,p99_ms causal,900,4 fifo,950,3 total,400,9",
+            "900 950 400",
+        ),
+        // Only one of the three trials happens to equal the mean of the others.
+        (
+            "load,tps low,500 average,1000 average,1030 average,1060 high,1500",
+            "500 1030 1500",
+        ),
+        (
+            "query,metric,value min,tps,700 max,tps,720 sum,tps,650",
+            "700 720 650",
+        ),
+    ] {
+        assert_eq!(
+            rates(&query(&write(dir.path(), lines))),
+            expected,
+            "{lines}"
+        );
+    }
+}
+
+#[test]
+fn a_row_that_sums_up_its_group_is_skipped() {
+    let dir = tempfile::tempdir().unwrap();
+    for (lines, expected) in [
+        ("way,run,tps a,1,90 a,2,80 a,average,1", "85"),
+        ("nodes,tps 3,90 5,80 Total,1", "90 80"),
+        (
+            "way,tps a,90 b,80 c,30 Sum,200 Average,66.7 Median,80 Stddev,32.1",
+            "90 80 30",
+        ),
+        ("way,tps Total,170 a,90 b,80", "90 80"),
+        ("way;tps a;90,2 b;80,4 Mean;85,3", "90 80"),
+        ("way,tps a,90 a,80 Average,85 b,60 b,50 Average,55", "85 55"),
+        (
+            "way,op,tps a,get,90 b,get,60 a,put,70 b,put,40 a,mean,80 b,mean,50",
+            "90 70 60 40",
+        ),
+        // The requests overlap in time, so their rates do not add up.
+        (
+            "Label,#Samples,Throughput,p99_ms a,50,90,4 b,70,80,9 TOTAL,120,151,8",
+            "90 80",
+        ),
+    ] {
+        assert_eq!(
+            rates(&query(&write(dir.path(), lines))),
+            expected,
+            "{lines}"
+        );
+    }
+}
+
+#[test]
+fn a_frequent_kind_of_request_is_no_total() {
+    let dir = tempfile::tempdir().unwrap();
+    for (rows, expected) in [
+        (" get,2 sum,9".repeat(40), "40 40"),
+        (" get,2".repeat(40) + " sum,80", "40"),
+    ] {
+        let log = as_log(query(&write(dir.path(), &format!("op,latency_ms{rows}"))));
+        assert_eq!(column(&table(&log, "", "", "count"), "requests"), expected);
+    }
+}
