@@ -52,7 +52,8 @@ TESTED_ELSEWHERE = {
     },
     "tests/processes/elections.rs": {
         "metrics": "election-time",
-        "elections": "elections p50_ms p99_ms mean_ms max_ms terms first_write_p50_ms unended limit_ms uncertainty_ms",
+        "elections": "elections p50_ms p99_ms mean_ms min_ms max_ms terms first_write_p50_ms unended limit_ms "
+        "uncertainty_ms",
     },
     "analysis/src/report/sections/results/growth.rs": {
         "growth": "took_s p50_ms p99_ms p50_ratio p99_ratio worst_p99_ms"

@@ -101,6 +101,8 @@
       const name = box.querySelector("tbody th");
       if (getComputedStyle(name).position !== "sticky") continue;
       const table = box.parentElement.id;
+      box.scrollTo(0, 0);
+      if (box.scrollLeft > 0) wrong.add(`${table} cannot be scrolled to its beginning`);
       for (let left = 0; left < box.scrollWidth; left += 45) {
         box.scrollTo(left, 0);
         const edge = name.getBoundingClientRect().right;

@@ -4,7 +4,7 @@
 - The page requests nothing but its own file, and the console stays empty. Scripts and pictures that
   someone else inserts into the page are neither run nor loaded.
 - The page does not scroll sideways, and scrolling parts of it can be reached with the keyboard. This
-  is checked at widths of 390, 768 and 1280 pixels and on paper, with light and dark colours, and
+  is checked at widths of 375, 768 and 1280 pixels and on paper, with light and dark colours, and
   with and without scripts.
 - Every text has a contrast of at least 4.5 : 1 to its background (WCAG 2.2, 1.4.3).
 - There is one heading of the first level, and no heading skips a level. Ids are unique, and every
@@ -38,7 +38,7 @@ from pathlib import Path
 ANSWER_TIMEOUT = 60
 
 # Widths of the page in pixels. The narrowest is that of a phone.
-WIDTHS = (390, 768, 1280)
+WIDTHS = (375, 768, 1280)
 
 # The width of A4 without its margins, at 96 pixels per inch.
 PAPER = 672

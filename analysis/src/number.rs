@@ -92,6 +92,17 @@ impl Number {
     }
 }
 
+/// Gives a value and the ends of its CI the decimals that keep both ends apart from `neutral`. With
+/// fewer decimals than its ends, the value could lie outside them.
+pub(crate) fn with_ends_apart_from(neutral: f64, [value, low, high]: [Number; 3]) -> [Number; 3] {
+    let needed = [low, high].map(|end| Some(end.apart_from(neutral)).filter(|apart| *apart != end));
+    let needed = needed.into_iter().flatten().map(|end| end.decimals).max();
+    [value, low, high].map(|number| Number {
+        decimals: number.decimals.max(needed.unwrap_or(i32::MIN)),
+        ..number
+    })
+}
+
 impl fmt::Display for Number {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let digits = self.digits();
@@ -275,6 +286,16 @@ mod tests {
         assert_eq!(Number::sig3(0.999_6).apart_from(1.0).to_string(), "0.9996");
         assert_eq!(Number::sig3(f64::INFINITY).to_string(), "inf");
         assert_eq!(Number::count(12_345).digits(), "12345");
+    }
+
+    #[test]
+    fn a_ratio_has_the_digits_of_its_interval() {
+        let shown = |numbers: [f64; 3]| {
+            with_ends_apart_from(1.0, numbers.map(Number::sig3)).map(|number| number.to_string())
+        };
+        assert_eq!(shown([1.002, 1.001, 1.003]), ["1.002", "1.001", "1.003"]);
+        assert_eq!(shown([0.98, 0.96, 0.9996]), ["0.9800", "0.9600", "0.9996"]);
+        assert_eq!(shown([1.02, 0.95, 1.1]), ["1.02", "0.950", "1.10"]);
     }
 
     #[test]

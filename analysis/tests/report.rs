@@ -19,6 +19,7 @@ mod faults;
 mod fixtures;
 mod keys;
 mod marks;
+mod one_source;
 mod page;
 mod paper;
 mod query;

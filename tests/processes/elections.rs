@@ -61,7 +61,7 @@ async fn each_kill_of_the_leader_is_timed_and_reported() {
     let report = results.text("report.md");
     for expected in [
         "The median election takes 700 ms (timeout 250–500 ms) with 3 replicas. 1 of 3 elections had no winner",
-        "| 250–500 ms | 3 | 700 | >limit | >limit | 720 | 1 | 5,000 | 1.50 | 1 |",
+        "| 250–500 ms | 3 | 700 | >limit | 300 | >limit | 720 | 1 | 5,000 | 1.50 | 1 |",
         "plots/elections.svg",
     ] {
         assert!(report.contains(expected), "{expected}: {report}");

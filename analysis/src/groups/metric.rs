@@ -153,6 +153,10 @@ impl Metric {
                 Some(TrialValue::Rate(run.ok_per_s_of(op)?, seconds))
             }
             Metric::Response(at) => percentile(run, op, at),
+            Metric::Mean if let Some(times) = run.election_times(op) => {
+                let ended = times.latencies.count() as f64;
+                quotient(times.latencies.mean_us() * ended, ended)
+            }
             Metric::Mean => {
                 let rows = rows().into_iter().filter(|row| row.ok > 0);
                 let ok = sum(rows.clone().map(|row| row.ok)) as f64;

@@ -92,5 +92,7 @@ fn a_small_latex_table_with_a_mark_fits_a_column() {
     assert!(latex.contains("\\begin{table}"), "{latex}");
     let marked_row = latex.lines().find(|line| line.starts_with("5 &")).unwrap();
     assert_eq!(marked_row.matches("\\dagger").count(), 3, "{latex}");
-    assert!(marked_row.contains("\\num{2750}\\,$\\pm$"), "{latex}");
+    assert!(marked_row.contains("\\num{2750}"), "{latex}");
+    // Each of the three rows has three confidence intervals.
+    assert_eq!(latex.matches("{[}\\num").count(), 9, "{latex}");
 }

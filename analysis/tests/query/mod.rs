@@ -96,7 +96,7 @@ pub(crate) fn table(query: &Query, rows: &str, cols: &str, metrics: &str) -> Vec
     json["rows"].as_array().unwrap().clone()
 }
 
-fn report_tables(path: &Path) -> Value {
+pub(crate) fn report_tables(path: &Path) -> Value {
     let json = crate::default_draft(&[path.to_owned()])
         .unwrap()
         .json()

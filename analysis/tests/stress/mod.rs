@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use telegraft_analysis::report::{self, Report};
 use telegraft_formats::results::stress::{FaultKind, Judgement, Situation, StressVerdict, Tallies};
+use telegraft_history::Rule;
 use tempfile::TempDir;
 
 use crate::fixtures::{self, StressFixture};
@@ -203,6 +204,17 @@ fn any_violation_in_the_verdict_file_is_reported() {
             report.markdown
         );
     }
+}
+
+#[test]
+fn the_page_of_a_violated_run_begins_with_the_violated_rule() {
+    let dir = tempfile::tempdir().unwrap();
+    fixtures::stress(dir.path());
+    let path = dir.path().join("violated");
+    let report = report::write(&path).unwrap();
+    let (beginning, _) = report.markdown.split_once("![").unwrap();
+    assert!(beginning.contains(Rule::Lost.sentence()), "{beginning}");
+    assert!(!beginning.contains("invalid"), "{beginning}");
 }
 
 #[test]

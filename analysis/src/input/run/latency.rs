@@ -1,6 +1,8 @@
 //! A run's histograms, and the percentiles in its rows.
 
-use telegraft_formats::results::{Latencies, LatencyUs, Percentile, RunRow};
+use telegraft_formats::results::{
+    ELECTION, ElectionRow, FIRST_WRITE, Latencies, LatencyUs, Percentile, RunRow,
+};
 
 use super::{Run, missed};
 use crate::input::op::{ALL, Op};
@@ -52,6 +54,11 @@ impl Run {
     /// Returns the latencies of an operation, and how many did not succeed. None if its histogram
     /// is missing.
     pub(crate) fn responses(&self, op: &Op, suffix: &str) -> Option<Responses> {
+        if suffix.is_empty()
+            && let Some(times) = self.election_times(op)
+        {
+            return Some(times);
+        }
         let row = self.row(op);
         let find = || self.latencies_of(op, suffix);
         let found = if op == ALL && suffix.is_empty() {
@@ -71,6 +78,23 @@ impl Run {
                 Some(row) => missed(row),
                 None => self.total(missed),
             },
+        })
+    }
+
+    /// Returns the times in `elections.csv`, if it has those of the operation. They are exact, whereas
+    /// a histogram's bucket can change the third digit.
+    pub(crate) fn election_times(&self, op: &Op) -> Option<Responses> {
+        let time_ms: fn(&ElectionRow) -> Option<f64> = match op.as_str() {
+            _ if self.elections.is_empty() => return None,
+            ELECTION => |row| row.elected_ms,
+            FIRST_WRITE => |row| row.first_write_ms,
+            _ => return None,
+        };
+        let times_ms = self.elections.iter().filter_map(time_ms);
+        let latencies = Latencies::exact(times_ms.map(|ms| (ms * 1e3).round() as u64));
+        Some(Responses {
+            missed: self.elections.len() as u64 - latencies.count(),
+            latencies,
         })
     }
 

@@ -7,7 +7,7 @@ use telegraft_formats::workload::units::parse_size;
 
 use crate::input::criterion::{Benchmark, Throughput};
 use crate::lists::{distinct, grouped_by};
-use crate::number::{Number, all_digits, spread};
+use crate::number::{Number, all_digits, spread, with_ends_apart_from};
 use crate::report::document::text::one_line;
 use crate::report::document::{Cell, Column, MICROBENCH_PREFIX, Table, Text};
 use crate::report::output::table::latex::macro_name;
@@ -278,9 +278,9 @@ fn change_cells(benchmark: &Benchmark) -> [Cell; 3] {
         value: (ratio - 1.0) * 100.0,
         decimals: 1,
     };
-    let [low, high] = [ends.low, ends.high].map(|end| percent(end).apart_from(0.0));
+    let [value, low, high] = with_ends_apart_from(0.0, [value, ends.low, ends.high].map(percent));
     [
-        Cell::Number(percent(value)),
+        Cell::Number(value),
         Cell::text(format!("{low} to {high}")),
         Cell::Interval(low, high),
     ]

@@ -10,9 +10,9 @@ use crate::lists::{distinct, grouped_by, join_non_empty, listed, span};
 use crate::number::all_digits;
 use crate::report::document::{Cell, Column, Role, Table, Text};
 use crate::report::wording::context::Context;
-use crate::report::wording::english;
 use crate::report::wording::load::replay;
 use crate::report::wording::phrases::{self, plural, share_of, share_of_sends, transport};
+use crate::report::wording::{english, workload_keys};
 
 const CAPTION: &str = "\
 The load is a number of clients (closed loop) or an arrival rate (open loop). A *send* posts a message, a *read* fetches the \
@@ -92,6 +92,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             users,
             rooms,
         ]);
+        table.notes.extend(keys_note(context, &name, same_workload));
         table.notes.extend(faults_note(&name, same_workload));
         for reads in phrases::weaker_reads(context, same_workload) {
             let note = format!("The workload {} has {reads}.", row.workload);
@@ -110,6 +111,15 @@ fn users_and_rooms(row: &RunLine, workload: Option<&Workload>) -> [Option<u64>; 
         _ => [Measurement::TraceUsers, Measurement::TraceRooms]
             .map(|column| Some(row.measures.value(column)? as u64)),
     }
+}
+
+/// Names the keys of a workload that have no column.
+fn keys_note(context: &Context<'_>, workload: &str, groups: &[&Group<'_>]) -> Option<Text> {
+    let phrases = groups
+        .iter()
+        .flat_map(|group| workload_keys::phrases(context, group));
+    let phrases = distinct(phrases).join(", ");
+    (!phrases.is_empty()).then(|| Text::plain(format!("In {workload}: {phrases}.")))
 }
 
 /// Few workloads have faults, and a column for them would crowd the table.

@@ -383,14 +383,11 @@ impl Builder<'_> {
             let is_intended_overload = !reading.is_lacking()
                 && row.is_some_and(|row| dataset.is_intended_overload(row, metric));
             let Reading { estimate, flags } = reading;
-            let [mut value, interval] = cells::estimate(estimate);
-            if let Cell::Number(count) = &mut value
-                && (quantity, metric.kind) == (Quantity::Value, MetricKind::Count)
-            {
-                // A count stays exact. The mean of several trials' counts may have decimals.
-                let is_whole = (count.value - count.value.round()).abs() < 1e-6;
-                count.decimals = if is_whole { 0 } else { count.decimals.max(0) };
-            }
+            let [value, interval] = match (quantity, metric.kind) {
+                (Quantity::Ratio, _) => cells::estimated_ratio(estimate, Number::sig3),
+                (Quantity::Value, MetricKind::Count) => cells::estimated_count(estimate),
+                (Quantity::Value, _) => cells::estimate(estimate),
+            };
             line_flags.extend(flags.iter().map(|flag| format!("{}: {flag}", column.key)));
             if is_intended_overload {
                 line_flags.push(format!("{}: {}", column.key, Distortion::Overload));
@@ -407,13 +404,7 @@ impl Builder<'_> {
                 }
                 _ => value,
             });
-            intervals.push(match interval {
-                // The digits show whether the interval excludes 1.
-                Cell::Interval(low, high) if quantity == Quantity::Ratio => {
-                    Cell::Interval(low.apart_from(1.0), high.apart_from(1.0))
-                }
-                interval => interval,
-            });
+            intervals.push(interval);
         }
         let interval_key = key_with(&column.key, "95");
         column.metric = metric.run_metric;

@@ -5,7 +5,7 @@ use telegraft_formats::settings::Setting;
 
 use super::answers::Question;
 use super::finding::{self, MAX_FINDINGS};
-use super::results::{elections, places, sweep};
+use super::results::{elections, places, stress, sweep};
 use super::summary::{self, Summary};
 use super::topics::{self, Headline};
 use super::warnings;
@@ -84,7 +84,8 @@ pub(super) fn blocks(
     let mut lead = Section::default();
     lead.blocks
         .push(Block::Answer(Text::plain(&summary.verdict)));
-    lead.warnings(warnings::marked_sentences(context));
+    let violations = stress::violated_rule_warnings(context);
+    lead.warnings([violations, warnings::marked_sentences(context)].concat());
     let capacities = summary.answers_to(Question::Limit).map(Text::plain);
     lead.blocks.extend(capacities.map(Block::Answer));
     let links = links(context, sections);

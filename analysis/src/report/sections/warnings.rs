@@ -12,6 +12,7 @@ use crate::groups::faults;
 use crate::groups::limit::is_capped_by_disk;
 use crate::input::data::Data;
 use crate::input::run::Run;
+use crate::input::stress::StressOutcome;
 use crate::lists::{distinct, listed};
 use crate::report::document::Text;
 use crate::report::wording::audience::Audience;
@@ -66,7 +67,10 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     warnings.extend(interruptions(runs));
     let is_invalid = |run: &&Run| is_excluded(run) && !run.only_lacks_shards();
     let invalid = runs.iter().filter(is_invalid).count();
-    if invalid > 0 && warns_of_invalid_runs(context) {
+    // A violation is the result of a stress run, and no flaw of it.
+    let are_all_violated =
+        (runs.iter().filter(is_invalid)).all(|run| is_violated(context.data, run));
+    if !are_all_violated && warns_of_invalid_runs(context) {
         let verb = if invalid == 1 { "is" } else { "are" };
         let includes_others = runs.iter().any(|run| run.minor_flaw().is_some());
         let state = if includes_others {
@@ -244,6 +248,15 @@ fn unplanned_elections(runs: &[Run], audience: Audience) -> Option<String> {
         some_of(affected.len(), runs.len(), "run"),
         audience.reference(&worst.name)
     ))
+}
+
+fn is_violated(data: &Data, run: &Run) -> bool {
+    data.stress.iter().any(|stress| {
+        stress.outcome() == StressOutcome::Violated
+            && data
+                .run_of(stress)
+                .is_some_and(|own| std::ptr::eq(own, run))
+    })
 }
 
 /// Many invalid runs get a warning, and a few only a note.

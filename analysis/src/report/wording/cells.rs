@@ -15,7 +15,7 @@ use crate::groups::metric::{Metric, PooledValue};
 use crate::groups::pairing::Difference;
 use crate::input::op::Op;
 use crate::input::run::{P50, P99, Run, known_us};
-use crate::number::{Number, mean, spread};
+use crate::number::{Number, mean, spread, with_ends_apart_from};
 use crate::plots::sweep::{DrawnEstimate, PointValue};
 use crate::plots::{Heading, Latency};
 use crate::report::document::{Cell, Column, Doubt, Table, Text};
@@ -300,9 +300,34 @@ pub(crate) fn ratio(difference: Option<Difference>, digits: fn(f64) -> Number) -
 
 /// Like [`ratio`], for a ratio from any source.
 pub(crate) fn estimated_ratio(ratio: Option<Estimate>, digits: fn(f64) -> Number) -> [Cell; 2] {
-    let [_, interval] = value_and_interval(ratio, |end| digits(end).apart_from(1.0));
-    let [value, _] = value_and_interval(ratio, digits);
-    [value, interval]
+    match value_and_interval(ratio, digits) {
+        [Cell::Number(value), Cell::Interval(low, high)] => {
+            let [value, low, high] = with_ends_apart_from(1.0, [value, low, high]);
+            [Cell::Number(value), Cell::Interval(low, high)]
+        }
+        cells => cells,
+    }
+}
+
+/// Returns a count and its interval as cells, with all whole digits. A mean of counts that differ may
+/// have decimals too.
+pub(crate) fn estimated_count(count: Option<Estimate>) -> [Cell; 2] {
+    let is_exact = count.is_some_and(|count| {
+        let ends = count
+            .interval
+            .into_iter()
+            .flat_map(|ends| [ends.low, ends.high]);
+        let mut numbers = ends.chain([count.value]);
+        numbers.all(|number| (number - count.value.round()).abs() < 1e-6)
+    });
+    value_and_interval(count, |value| Number {
+        value,
+        decimals: if is_exact {
+            0
+        } else {
+            Number::sig3(value).decimals.max(0)
+        },
+    })
 }
 
 fn value_and_interval(estimate: Option<Estimate>, digits: impl Fn(f64) -> Number) -> [Cell; 2] {

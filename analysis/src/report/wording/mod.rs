@@ -6,6 +6,7 @@
 //! | `phrases.rs`, `english.rs`, `trials.rs`, `audience.rs` | parts of sentences |
 //! | `description/` | what an output says about its experiment |
 //! | `load.rs` | offered rates, replays, think times and polls |
+//! | `workload_keys.rs` | the other keys of a workload, such as its skew |
 //! | `notes.rs` | the facts behind the notes on values |
 //! | `searches.rs` | the names and the precision of the highest rates of `find-max` |
 //! | `machine.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | the test environment and its limits |
@@ -42,3 +43,4 @@ pub(crate) mod slo_misses;
 pub(crate) mod trials;
 pub(crate) mod units;
 pub(crate) mod varied;
+pub(crate) mod workload_keys;

@@ -41,6 +41,22 @@ impl Latencies {
         latencies
     }
 
+    /// Returns these latencies without rounding: each value has its own bucket.
+    pub fn exact(latencies_us: impl IntoIterator<Item = u64>) -> Latencies {
+        let mut ascending: Vec<u64> = latencies_us.into_iter().collect();
+        ascending.sort_unstable();
+        let mut encoder = BucketEncoder::default();
+        for equal in ascending.chunk_by(u64::eq) {
+            encoder.put(equal[0], equal.len() as u64);
+        }
+        Latencies {
+            buckets: encoder.finish(),
+            count: ascending.len() as u64,
+            sum_us: ascending.iter().copied().map(u128::from).sum(),
+            max_us: ascending.last().copied().unwrap_or(0),
+        }
+    }
+
     /// The number of latencies.
     pub fn count(&self) -> u64 {
         self.count

@@ -21,9 +21,10 @@ pub mod trace;
 pub mod units;
 
 pub use model::{
-    AS_NEEDED, Arrival, ArrivalModel, DEFAULT_MAX_ERRORS, Fault, FaultAction, FaultTarget, Inbox,
-    ListenOn, Listening, Operations, Polling, Popularity, Population, Read, ReadPage, SEEN, Sizes,
-    Slo, Spacing, Stage, Targets, Think, Tls, Transport, Weight, Workload, weight_of,
+    AS_NEEDED, Arrival, ArrivalModel, DEFAULT_LIMIT, DEFAULT_MAX_ERRORS, Fault, FaultAction,
+    FaultTarget, Inbox, ListenOn, Listening, Operations, Polling, Popularity, Population, Read,
+    ReadPage, SEEN, Sizes, Slo, Spacing, Stage, Targets, Think, Tls, Transport, Weight, Workload,
+    weight_of,
 };
 pub use names::UnknownName;
 pub(crate) use names::nearest;

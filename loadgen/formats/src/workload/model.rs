@@ -16,6 +16,9 @@ use crate::workload::trace::Selection;
 /// The `connections` of an open loop or a trace that takes as many as it needs.
 pub const AS_NEEDED: usize = 0;
 
+/// The default of `limit`, the number of messages in a response.
+pub const DEFAULT_LIMIT: usize = 50;
+
 /// The default of `max_errors` for a workload without faults.
 pub const DEFAULT_MAX_ERRORS: f64 = 0.01;
 

@@ -12,6 +12,12 @@ const WIDE: usize = 42;
 /// The width at which a table is wider than a printed page, in characters.
 const VERY_WIDE: usize = 96;
 
+/// The characters that fit a printed line in the smallest font of tables.
+const PRINTED_LINE: usize = 130;
+
+/// The longest part of a header that stays on one line, in characters.
+const MAX_UNBROKEN: usize = 14;
+
 /// The width above which cells wrap, in characters.
 const WRAP_WIDTH: usize = 34;
 
@@ -87,6 +93,10 @@ fn classes(table: &Table) -> String {
         _ => "table",
     }
     .to_owned();
+    let printed = (0..table.columns.len()).map(|index| narrowest_width(table, index) + 1);
+    if printed.sum::<usize>() > PRINTED_LINE {
+        classes += " folded-rows";
+    }
     if table.rows.len() <= MAX_ROWS_ON_PAGE {
         classes += " short";
     }
@@ -104,6 +114,42 @@ fn column_width(table: &Table, index: usize) -> usize {
     cells.chain(header_words).max().unwrap_or(0)
 }
 
+/// The width of a column on paper if its header and its cells wrap wherever they can, in characters.
+fn narrowest_width(table: &Table, index: usize) -> usize {
+    let title = table.columns[index].title();
+    let cells: Vec<String> = table.rows.iter().map(|row| row[index].shown()).collect();
+    let words = cells
+        .iter()
+        .flat_map(|cell| cell.split_inclusive([' ', '-', '–']));
+    let parts = unbroken_parts(&title)
+        .into_iter()
+        .flat_map(|part| part.split(' '));
+    let widths = words.chain(parts).map(|part| part.trim().chars().count());
+    // Wider cells break within words.
+    widths.max().unwrap_or(0).min(WRAP_WIDTH)
+}
+
+/// Splits a header within its words, where a line may end. A user's header such as
+/// `start_throughput_1s.mean` has no spaces.
+fn unbroken_parts(header: &str) -> Vec<&str> {
+    let mut parts = Vec::new();
+    let mut start = 0;
+    let mut word_chars = 0;
+    let mut previous = ' ';
+    for (at, c) in header.char_indices() {
+        let follows_separator = previous == '_' || previous == '.' && c.is_alphabetic();
+        if c != ' ' && (follows_separator || word_chars == MAX_UNBROKEN) {
+            parts.push(&header[start..at]);
+            start = at;
+            word_chars = 0;
+        }
+        word_chars = if c == ' ' { 0 } else { word_chars + 1 };
+        previous = c;
+    }
+    parts.push(&header[start..]);
+    parts
+}
+
 fn header_cell(column: &Column) -> String {
     let unit = escaped_line(column.unit);
     let unit = text_if(
@@ -111,10 +157,9 @@ fn header_cell(column: &Column) -> String {
         format!(" <span class=\"unit\">({unit})</span>"),
     );
     let class = text_if(column.kind != ColumnKind::Text, " class=\"number\"");
-    format!(
-        "<th scope=\"col\"{class}>{}{unit}</th>\n",
-        escaped_line(&column.header)
-    )
+    let parts = unbroken_parts(&column.header).into_iter();
+    let header = parts.map(escaped_line).collect::<Vec<_>>().join("<wbr>");
+    format!("<th scope=\"col\"{class}>{header}{unit}</th>\n")
 }
 
 fn row(table: &Table, cells: &[Cell], column_wraps: &[bool]) -> String {

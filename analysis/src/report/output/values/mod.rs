@@ -174,11 +174,9 @@ impl Writer {
 
 fn definition(name: &str, value: &quantities::Value) -> String {
     let number = match &value.cell {
-        // A signed change such as `+2,697` must look the same in math mode.
-        Cell::Text(text) if text.contains(['+', '−']) => {
-            format!("\\mbox{{{}}}", value.cell.latex())
-        }
-        cell => cell.latex(),
+        cell @ (Cell::Number(_) | Cell::Sparse(_) | Cell::Interval(..)) => cell.latex(),
+        // A text such as `+2,697` or `>timeout` must look the same in math mode.
+        text => format!("\\mbox{{{}}}", text.latex()),
     };
     match &value.reasons[..] {
         [] => format!("\\newcommand{{\\{name}}}{{{number}}}\n"),

@@ -13,13 +13,14 @@ use crate::groups::faults::{differ_in_quorum, fault_free, has_unknown_outage};
 use crate::groups::findings::Saturation;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
-use crate::groups::pairing::{Difference, difference_despite_quorum};
+use crate::groups::pairing::Difference;
 use crate::groups::search::{Capacity, SearchCaveat, capacities};
+use crate::input::op::ALL;
 use crate::input::run::{P50, P99};
 use crate::lists::{distinct, text_if};
 use crate::number::Number;
 use crate::report::document::{Cell, UNKNOWN, doubts};
-use crate::report::query::results::mark_reasons;
+use crate::report::query::results::{mark_reasons, relative_to};
 use crate::report::sections::finding::Finding;
 use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::sweep::saturation;
@@ -308,7 +309,7 @@ impl Ratio {
         let is_withheld = differ_in_quorum(group, base);
         Ratio {
             name: format!("{change}{}", metric_name(metric)),
-            difference: difference_despite_quorum(group, base, main_op(group), metric),
+            difference: relative_to(group, base, metric),
             is_withheld,
             reasons: reasons(&[group, base], metric),
         }
@@ -376,14 +377,10 @@ fn step(
     let [old, new] = sides.map(|side| setting.text(side.config()));
     let label = text_if(setting != Setting::System, setting.definition().label);
     let id = format!("{label} {new} instead of {old}");
-    let with_usable_runs = sides.map(|side| side.with_usable_invalid_runs(metric));
-    let [counted_base, counted] =
-        [0, 1].map(|at| with_usable_runs[at].as_ref().unwrap_or(sides[at]));
     let change = change_name(context, &id, group, base);
-    let mut ratio = Ratio::new(&change, counted, counted_base, metric);
-    ratio.reasons = reasons(&sides, metric);
+    let mut ratio = Ratio::new(&change, group, base, metric);
     let is_only_bound = |side: &&Group<'_>| {
-        side.measure(main_op(side), metric).is_lower_bound
+        side.measure(ALL, metric).is_lower_bound
             || metric == Metric::Outage && has_unknown_outage(side)
     };
     if sides.iter().any(is_only_bound) {

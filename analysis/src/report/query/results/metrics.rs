@@ -8,6 +8,7 @@ use crate::groups::distortion::Distortion;
 use crate::groups::faults::any_lifted_during_outage;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, PooledValue, Replicas, parse_percentile};
+use crate::groups::pairing::{Difference, difference_despite_quorum};
 use crate::groups::search::{Capacity, SearchCaveat};
 use crate::groups::withheld::Withheld;
 use crate::input::data::Source;
@@ -96,6 +97,22 @@ impl Results<'_> {
 }
 
 impl<'a> Entry<'a> {
+    /// Returns the row that has all operations and replicas of a configuration.
+    fn whole(group: &'a Group<'a>) -> Self {
+        Entry {
+            group: GroupRef::Reported(group),
+            op: ALL,
+            replicas: Replicas::All,
+            search: None,
+        }
+    }
+
+    /// Divides a metric by that of a row with the same operation and replicas.
+    pub(super) fn divided_by(&self, base: &Entry<'_>, metric: Metric) -> Option<Difference> {
+        let numerator = self.runs_for(metric);
+        difference_despite_quorum(&numerator, &base.runs_for(metric), self.op, metric)
+    }
+
     pub(super) fn read(&self, metric: &MetricInfo) -> Option<Reading> {
         match (&self.search, self.metric(metric)) {
             (Some(search), None) => Some(self.read_search(search)),
@@ -215,15 +232,20 @@ impl<'a> Entry<'a> {
 
 /// Returns why tables mark a metric of a configuration. A bound shows in the value itself.
 pub(crate) fn mark_reasons(group: &Group<'_>, metric: Metric) -> Vec<String> {
-    let entry = Entry {
-        group: GroupRef::Reported(group),
-        op: ALL,
-        replicas: Replicas::All,
-        search: None,
-    };
-    let mut flags = entry.read_runs(metric).unwrap_or_default().flags;
+    let reading = Entry::whole(group).read_runs(metric);
+    let mut flags = reading.unwrap_or_default().flags;
     flags.retain(|flag| !matches!(flag, Flag::BeyondTimeout | Flag::LowerBound));
     flags.iter().map(Flag::to_string).collect()
+}
+
+/// Returns the ratio of two configurations that `table --relative-to` computes. The caller must
+/// withhold it if only one of them lost its quorum.
+pub(crate) fn relative_to(
+    group: &Group<'_>,
+    base: &Group<'_>,
+    metric: Metric,
+) -> Option<Difference> {
+    Entry::whole(group).divided_by(&Entry::whole(base), metric)
 }
 
 /// Whether a configuration that lacks a metric keeps its row, with a dash, even if it has none of

@@ -8,7 +8,7 @@ mod metrics;
 pub(crate) use annotations::Review;
 use entry::Entry;
 pub(crate) use entry::Split;
-pub(crate) use metrics::mark_reasons;
+pub(crate) use metrics::{mark_reasons, relative_to};
 use telegraft_formats::settings::Setting;
 
 use super::Filter;
@@ -19,7 +19,6 @@ use crate::groups::distortion::Distortion;
 use crate::groups::faults::differ_in_quorum;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
-use crate::groups::pairing::difference;
 use crate::groups::withheld::Withheld;
 use crate::input::op::Op;
 use crate::input::run::Run;
@@ -171,13 +170,7 @@ impl Dataset for Results<'_> {
             && entry.op == base.op
             && entry.replicas == base.replicas
         {
-            let comparison = difference(
-                &entry.runs_for(metric),
-                &base.runs_for(metric),
-                entry.op,
-                metric,
-            )?;
-            return Some(comparison.ratio);
+            return Some(entry.divided_by(base, metric)?.ratio);
         }
         let dividend = entry.read(metric)?.estimate?;
         let divisor = base.read(metric)?.estimate?;

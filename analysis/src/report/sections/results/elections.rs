@@ -1,6 +1,6 @@
 //! The time from a kill of the leader until another replica leads.
 
-use telegraft_formats::results::ElectionRow;
+use telegraft_formats::results::{ELECTION, ElectionRow, FIRST_WRITE};
 use telegraft_formats::settings::Setting;
 
 use super::failover;
@@ -9,7 +9,7 @@ use crate::groups::group::Group;
 use crate::groups::id::in_macro;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
-use crate::input::run::Run;
+use crate::input::run::{P50, P99, Run, known_us};
 use crate::lists::{distinct, text_if};
 use crate::number::{Number, all_digits, count, mean, sig3};
 use crate::plots::cumulative::{self, Series};
@@ -19,6 +19,7 @@ use crate::report::wording::cells::{self, heading};
 use crate::report::wording::context::{Context, keep_first_directory};
 use crate::report::wording::description::{Description, OwnName, Scope};
 use crate::report::wording::phrases::{self, pluralize, replicas};
+use crate::stats::Responses;
 
 const CAPTION: &str = "\
 Time from killing the idle leader until another replica reports that it is leader. Trials that failed the audit are excluded. An \
@@ -27,16 +28,16 @@ had a winner; 1 means no split vote. *First write*: median time to the first ack
 polling may have detected the new leader (99th percentile).";
 
 /// Follows the caption if a configuration has several trials.
-const TRIALS_CAPTION: &str =
-    " *Min–max*: range of the per-trial means; each trial has its own cluster.";
+const TRIALS_CAPTION: &str = " Each trial has its own cluster.";
 
-const COLUMNS: [Column; 13] = [
+const COLUMNS: [Column; 14] = [
     Column::text("election_timeout", "timeout"),
     Column::number("elections", "elections", ""),
     Column::number("p50_ms", "p50", "ms").of(Metric::ElectionTime),
     Column::number("p99_ms", "p99", "ms").of(Metric::ElectionTime),
     Column::number("mean_ms", "mean", "ms").of(Metric::ElectionTime),
-    Column::interval("mean_trials_ms", "min–max", "ms"),
+    Column::interval("mean_trials_ms", "range of trial means", "ms"),
+    Column::number("min_ms", "min", "ms").of(Metric::ElectionTime),
     Column::number("max_ms", "max", "ms").of(Metric::ElectionTime),
     Column::number("terms", "terms", ""),
     Column::number("first_write_p50_ms", "first write", "ms"),
@@ -74,7 +75,14 @@ impl Elections<'_, '_> {
     }
 
     fn median_ms(&self) -> f64 {
-        percentile(&self.election_times_ms(), 50)
+        self.percentile_ms(ELECTION, P50)
+    }
+
+    /// Returns a percentile as `telegraft table` does. It is infinite beyond the limit.
+    fn percentile_ms(&self, op: &str, per_mille: u64) -> f64 {
+        let trials = usable_runs(self.group).filter_map(|run| run.election_times(&op.into()));
+        let pooled = Responses::together(&trials.collect::<Vec<_>>());
+        known_us(pooled.at(per_mille)).map_or(f64::INFINITY, cells::ms)
     }
 
     /// For example `158 ms (timeout 150–300 ms)`.
@@ -368,15 +376,16 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         table.about(&[elections.group]).row(vec![
             Cell::text(&elections.label).with_doubts(cells::election_doubts(elections.group)),
             Cell::count(election_times_ms.len() as u64),
-            time(percentile(&election_times_ms, 50)),
-            time(percentile(&election_times_ms, 99)),
+            time(elections.median_ms()),
+            time(elections.percentile_ms(ELECTION, P99)),
             Cell::number(mean(&election_times_ms).filter(|ms| ms.is_finite())),
             elections
                 .means_of_trials()
                 .map_or(Cell::Unknown, |means| cells::range(&means)),
-            time(percentile(&election_times_ms, 100)),
+            time(election_times_ms[0]),
+            time(elections.percentile_ms(ELECTION, 1000)),
             Cell::number(elections.mean_terms()),
-            time(percentile(&elections.times(|row| row.first_write_ms), 50)),
+            time(elections.percentile_ms(FIRST_WRITE, P50)),
             Cell::count(elections.without_winner()),
             Cell::Number(Number::setting(elections.limit_ms())),
             Cell::number(if polling_errors.is_empty() {

@@ -11,7 +11,7 @@ use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference, in_same_trials};
 use crate::input::system::{Subject, has_system_file};
 use crate::lists::{distinct, span, text_if};
-use crate::number::{Number, all_digits, sig3};
+use crate::number::{Number, all_digits, with_ends_apart_from};
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Quantity};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text, doubts};
@@ -127,9 +127,8 @@ impl Pair<'_, '_> {
         if comparison.is_significant()
             && let Some(interval) = comparison.ratio.interval
         {
-            let [low, high] =
-                [interval.low, interval.high].map(|end| Number::sig3(end).apart_from(1.0));
-            let ratio = sig3(comparison.ratio.value);
+            let numbers = [comparison.ratio.value, interval.low, interval.high].map(Number::sig3);
+            let [ratio, low, high] = with_ends_apart_from(1.0, numbers);
             return Some(format!("{change} (ratio {ratio}, 95 % CI {low} to {high})"));
         }
         Some(change + &phrases::caveat_clause(&[comparison]))

@@ -15,7 +15,7 @@ use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::number::all_digits;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{pluralize, share_of_sends};
-use crate::report::wording::{english, load, site};
+use crate::report::wording::{english, load, site, workload_keys};
 
 /// Something that a description may state.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -28,6 +28,8 @@ pub(super) enum Property {
     /// The polls that a share of reads excludes.
     Polls,
     Connections,
+    /// The keys of the workload that no other property has.
+    WorkloadKeys,
     WarmUp,
     /// The RTT of each pair of sites, if the statement on the network has only their range.
     SitePairs,
@@ -60,6 +62,7 @@ impl Property {
             Property::Hosts,
             Property::Polls,
             Property::Connections,
+            Property::WorkloadKeys,
             Property::WarmUp,
             Property::SitePairs,
             Property::DelayProxies,
@@ -253,6 +256,11 @@ impl Configuration<'_> {
                 let is_fixed = row.connections != AS_NEEDED && row.connections != row.clients;
                 let phrase = pluralize(row.connections, "connection");
                 is_fixed.then(|| Statement::new(phrase, Prominence::Detail))
+            }
+            Property::WorkloadKeys => {
+                let phrases = workload_keys::phrases(context, group);
+                (!phrases.is_empty())
+                    .then(|| Statement::new(phrases.join(", "), Prominence::Detail))
             }
             Property::WarmUp => (!group.is_stress()).then(|| Statement::detail(self.warm_up)),
             Property::SitePairs => self.networks.unlisted_pairs(row).map(Statement::detail),

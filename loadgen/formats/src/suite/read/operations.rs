@@ -7,11 +7,9 @@ use crate::workload::bounds::{
     CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_SEQUENCE, MAX_WEIGHT, MIN_DURATION,
 };
 use crate::workload::{
-    Arrival, Inbox, Kind, Listening, Operations, Polling, Population, Read, ReadPage, Weight,
+    Arrival, DEFAULT_LIMIT, Inbox, Kind, Listening, Operations, Polling, Population, Read,
+    ReadPage, Weight,
 };
-
-/// The default number of messages in a response.
-const DEFAULT_LIMIT: usize = 50;
 
 pub(super) fn operations(item: &Item<'_>) -> Result<Operations, Invalid> {
     let table = item.table("tables of operations, such as [operations.send]")?;

@@ -130,6 +130,21 @@ fn conditions_table() -> Table {
     table
 }
 
+/// A user's table, whose headers have no spaces.
+fn long_headers_table(name: &'static str, metrics: usize) -> Table {
+    let mut table = Table::new(name, Text::parse("Columns of a file."), &[]);
+    for key in ["num_client_procs", "numberofwarmupclientsperprocess"] {
+        let column = Column::owned_text(key.to_owned(), key);
+        table.append_column(column, ["5", "10"].map(Cell::text));
+    }
+    for nth in 0..metrics {
+        let key = format!("start_throughput_{nth}s.mean");
+        let column = Column::owned_number(key.clone(), key, "");
+        table.append_column(column, [25_400, 131_000].map(Cell::count));
+    }
+    table
+}
+
 fn small_table() -> Table {
     let columns = [
         Column::text("system", "system"),
@@ -180,6 +195,8 @@ pub(super) fn gallery() -> Document {
     add_paragraph(&mut design);
     let mut conditions_section = Section::new("conditions", "Conditions");
     conditions_section.table(conditions_table());
+    conditions_section.table(long_headers_table("long-headers", 8));
+    conditions_section.table(long_headers_table("many-columns", 30));
     design.section(conditions_section);
 
     let mut results = Section::new("results", "Results");

@@ -15,7 +15,7 @@ use gallery::{HOSTILE, gallery, small};
 use telegraft_test_support::assert_golden;
 
 /// Elements without an end tag.
-const VOID_ELEMENTS: [&str; 2] = ["meta", "img"];
+const VOID_ELEMENTS: [&str; 3] = ["meta", "img", "wbr"];
 
 /// The start tag of an element.
 struct Tag {

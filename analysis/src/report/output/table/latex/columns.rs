@@ -11,9 +11,6 @@ const MAX_DIGITS: usize = 14;
 /// The width above which a text may wrap, in points at 10 pt: some twenty letters.
 const WRAP_WIDTH: f64 = 100.0;
 
-/// An interval is written with ± only if its longer side is at most this multiple of its shorter.
-const MAX_ASYMMETRY: f64 = 1.5;
-
 /// A column in LaTeX.
 #[derive(Debug)]
 pub(super) struct LatexColumn {
@@ -67,52 +64,8 @@ impl LatexColumn {
         };
         // A column that is aligned at the point needs room for the widest part on either side.
         let min_width = format.map_or(0.0, |format| format.width);
-        let shown = cells.iter().map(|cell| shown(cell)).collect();
+        let shown: Vec<String> = cells.iter().map(|cell| shown(cell)).collect();
         let cells = cells.iter().map(|cell| latex(cell, &align)).collect();
-        LatexColumn::from_cells(column, align, cells, shown, min_width)
-    }
-
-    /// Converts the column with the index `at` together with the next one, which has the intervals
-    /// of its numbers, to `18800 ± 2200`. Returns `None` for any other pair of columns, or if a
-    /// number is far from the middle of its interval.
-    pub(super) fn with_margins(table: &Table, at: usize) -> Option<LatexColumn> {
-        let column = &table.columns[at];
-        let next = table.columns.get(at + 1)?;
-        if column.kind != ColumnKind::Number || !next.is_confidence_interval {
-            return None;
-        }
-        let align = Align::Right;
-        let mut cells = Vec::new();
-        let mut texts = Vec::new();
-        for row in &table.rows {
-            let mut cell = latex(&row[at], &align);
-            let mut text = shown(&row[at]);
-            match (row[at].unmarked(), &row[at + 1]) {
-                (Cell::Number(value), Cell::Interval(low, high)) => {
-                    let margin = margin(value, *low, *high)?;
-                    if margin.value > 0.0 {
-                        cell += &format!("\\,$\\pm$\\,{}", num(margin));
-                        text += &format!("\u{2009}±\u{2009}{margin}");
-                    }
-                }
-                (_, Cell::Unknown) => {}
-                _ => return None,
-            }
-            cells.push(cell);
-            texts.push(text);
-        }
-        Some(LatexColumn::from_cells(column, align, cells, texts, 0.0))
-    }
-
-    /// Creates a column from its cells and their visible text. It needs at least the width
-    /// `min_width`.
-    fn from_cells(
-        column: &Column,
-        align: Align,
-        cells: Vec<String>,
-        shown: Vec<String>,
-        min_width: f64,
-    ) -> LatexColumn {
         let content_width = shown
             .iter()
             .map(|text| width(text))
@@ -136,22 +89,6 @@ impl LatexColumn {
             cells,
             shown,
         }
-    }
-}
-
-/// Returns the margin for `±`: the distance to the farther end of the interval. Returns `None` if
-/// the interval is too asymmetric.
-fn margin(value: Number, low: Number, high: Number) -> Option<Number> {
-    let below = value.value - low.value;
-    let above = high.value - value.value;
-    let larger = below.max(above);
-    if larger <= MAX_ASYMMETRY * below.min(above) {
-        Some(Number {
-            value: larger,
-            decimals: value.decimals,
-        })
-    } else {
-        None
     }
 }
 

@@ -35,6 +35,9 @@ const MIN_LINES_PER_FLOAT: f64 = 6.0;
 /// The largest relative error of an estimated width.
 const SAFETY_FACTOR: f64 = 1.02;
 
+/// The padding that keeps columns clearly apart, in points.
+const CLEAR_GAP: f64 = 3.5;
+
 /// The number of rows above which a table counts as a long list.
 const LONG_TABLE_ROWS: usize = 12;
 
@@ -47,7 +50,7 @@ pub(super) struct FontSize {
     pub(super) command: &'static str,
     /// The width of letters relative to 10 pt. Small fonts are wider than their size suggests.
     scale: f64,
-    /// The padding on either side of a column, in points.
+    /// The least padding on either side of a column, in points.
     pub(super) gap: f64,
     /// The distance between lines, in points.
     line_height: f64,
@@ -106,6 +109,8 @@ impl Space {
 pub(super) struct Layout {
     pub(super) space: Space,
     pub(super) size: &'static FontSize,
+    /// The padding on either side of a column at that size, in points.
+    pub(super) gap: f64,
     /// A larger font, and the line width in points from which the table uses it.
     pub(super) larger: Option<(&'static FontSize, f64)>,
     /// Whether the table must be scaled to fit.
@@ -160,6 +165,7 @@ impl Layout {
                     return Layout {
                         space,
                         size,
+                        gap: widest_gap(columns, size, line_width),
                         larger,
                         scaled: false,
                         width_fractions: widths
@@ -175,6 +181,7 @@ impl Layout {
         Layout {
             space: Space::Rotated,
             size: smallest,
+            gap: smallest.gap,
             larger: None,
             scaled: true,
             width_fractions: vec![None; columns.len()],
@@ -222,6 +229,16 @@ impl Layout {
         }
         parts
     }
+}
+
+/// Gives the free width of a line to the padding. With the least padding of the smallest font,
+/// neighbouring columns read as one.
+fn widest_gap(columns: &[LatexColumn], size: &FontSize, line_width: f64) -> f64 {
+    let text: f64 = columns.iter().map(|column| column.width).sum();
+    let free = line_width - text * size.scale * SAFETY_FACTOR;
+    let paddings = 2 * (columns.len().max(2) - 1);
+    let gap = (10.0 * free / paddings as f64).floor() / 10.0;
+    gap.min(CLEAR_GAP).max(size.gap)
 }
 
 /// Returns the value of [`Layout::larger`]; `None` if `size` stays the best in the next wider space.

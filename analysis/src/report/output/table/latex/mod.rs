@@ -29,9 +29,6 @@ const ROWS_WITH_SPACE: usize = 6;
 /// A `\clearpage` follows after this many floats. Old LaTeX versions can hold back only 18.
 const MAX_PENDING_FLOATS: usize = 10;
 
-/// Explains the intervals that are written with ±.
-const MARGIN_NOTE: &str = "±: 95 % CI.";
-
 /// The explanation of the mark if the notes have none.
 const MARK_NOTE: &str = "⚠ marks a failure or an invalid result; the report says why.";
 
@@ -51,11 +48,17 @@ impl Table {
         writer.file()
     }
 
-    /// Like [`Table::latex`], but keeps all columns, and is never transposed.
+    /// Like [`Table::latex`], but keeps all columns, and is never transposed. Confidence intervals move
+    /// below their values if the table then fits a column, or would else be rotated.
     pub(crate) fn latex_as_arranged(&self) -> String {
         let writer = self.typeset(Space::Column);
-        if writer.layout.space.may_be_rotated() {
-            return self.stacked().typeset(Space::Column).file();
+        if writer.layout.space == Space::Column {
+            return writer.file();
+        }
+        let stacked = self.stacked();
+        let narrower = stacked.typeset(Space::Column);
+        if narrower.layout.space == Space::Column || writer.layout.space.may_be_rotated() {
+            return narrower.file();
         }
         writer.file()
     }
@@ -69,24 +72,13 @@ impl Table {
 
     /// Typesets the table for the `narrowest` space, or a wider one if it does not fit.
     fn typeset(&self, narrowest: Space) -> TableWriter<'_> {
-        let mut notes = self.latex_notes();
+        let notes = self.latex_notes();
         let explanation = self.explanation();
         let texts = notes.iter().chain([&explanation]);
         let notes_width = texts.map(|text| width::width(&text.terminal())).sum();
         let columns = (0..self.columns.len()).map(|at| LatexColumn::new(self, at));
-        let mut columns: Vec<LatexColumn> = columns.collect();
-        let mut layout = Layout::choose(&columns, notes_width, narrowest);
-        if layout.space != Space::Column {
-            let compact_columns = self.latex_columns_with_margins();
-            let compact_layout = Layout::choose(&compact_columns, notes_width, narrowest);
-            if compact_layout.space == Space::Column {
-                if compact_columns.len() < columns.len() {
-                    notes.push(Text::plain(MARGIN_NOTE));
-                }
-                columns = compact_columns;
-                layout = compact_layout;
-            }
-        }
+        let columns: Vec<LatexColumn> = columns.collect();
+        let layout = Layout::choose(&columns, notes_width, narrowest);
         TableWriter {
             table: self,
             explanation,
@@ -94,22 +86,6 @@ impl Table {
             columns,
             layout,
         }
-    }
-
-    /// Returns the columns with as many intervals as possible in the column of their numbers.
-    fn latex_columns_with_margins(&self) -> Vec<LatexColumn> {
-        let mut latex_columns = Vec::new();
-        let mut at = 0;
-        while at < self.columns.len() {
-            if let Some(with_margins) = LatexColumn::with_margins(self, at) {
-                latex_columns.push(with_margins);
-                at += 2;
-            } else {
-                latex_columns.push(LatexColumn::new(self, at));
-                at += 1;
-            }
-        }
-        latex_columns
     }
 
     /// Returns the explanation of the columns, with the conditions of the measurements.
@@ -298,17 +274,14 @@ impl TableWriter<'_> {
     }
 
     fn font_selection(&self) -> String {
-        let font_commands = |size: &FontSize| {
-            format!(
-                "{}\\setlength{{\\tabcolsep}}{{{}pt}}",
-                size.command, size.gap
-            )
+        let font_commands = |size: &FontSize, gap: f64| {
+            format!("{}\\setlength{{\\tabcolsep}}{{{gap}pt}}", size.command)
         };
-        let size = font_commands(self.layout.size);
+        let size = font_commands(self.layout.size, self.layout.gap);
         let Some((larger, width)) = self.layout.larger else {
             return size + "\n";
         };
-        let larger = font_commands(larger);
+        let larger = font_commands(larger, larger.gap);
         format!("\\ifdim\\linewidth\\string<{width}pt {size}\\else{larger}\\fi\n")
     }
 

@@ -10,7 +10,7 @@ const MAX_TRANSPOSED_ROWS: usize = 3;
 const DISPENSABLE: [&str; 3] = ["audit", "of_ceiling_percent", "ops_per_s_95"];
 
 impl Table {
-    /// Returns versions of the summary table with fewer and fewer columns; none for other tables.
+    /// Returns versions of the summary table that need less and less width; none for other tables.
     pub(super) fn shortened(&self) -> Vec<Table> {
         if self.id() != Some(TableId::Summary) {
             return Vec::new();
@@ -26,6 +26,9 @@ impl Table {
                     continue;
                 }
                 table.notes.push(Text::plain("Every audit passed."));
+            }
+            if table.columns[at].is_confidence_interval {
+                shapes.push(table.stacked());
             }
             table.remove_column(at);
             shapes.push(table.clone());

@@ -17,6 +17,7 @@ pub(crate) use answer::{
     effective_faults, gaps, gaps_in_sentences, longest_outage, main_findings,
     unknown_sends_finding, values, verdict,
 };
+pub(crate) use violations::violated_rule_warnings;
 
 use super::situations;
 use crate::report::document::{Block, Section, Text};

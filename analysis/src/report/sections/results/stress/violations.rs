@@ -1,13 +1,18 @@
 //! Violations, with the lines of the history that contradict each other.
 
-use telegraft_formats::results::stress::StressVerdict;
-use telegraft_history::{Excerpt, USUAL_CAUSE, Violation};
+use std::collections::BTreeMap;
 
+use telegraft_formats::results::stress::StressVerdict;
+use telegraft_history::{Excerpt, Rule, USUAL_CAUSE, Violation};
+
+use super::answer::verdicts;
 use super::tables::run_name;
+use crate::input::run::sum;
 use crate::input::stress::{Stress, StressOutcome};
 use crate::number::count;
 use crate::report::document::{Block, Cell, Column, Picture, Section, Table, TableId, Text};
 use crate::report::wording::context::Context;
+use crate::report::wording::phrases::pluralize;
 
 /// The maximum number of violations per run that are shown with their lines. The verdict file has
 /// all of them.
@@ -54,6 +59,32 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         }
     }
     section
+}
+
+/// Returns a warning for each rule that was violated, for the first screen of a page.
+pub(crate) fn violated_rule_warnings(context: &Context<'_>) -> Vec<Text> {
+    let verdicts = verdicts(&context.data.stress);
+    let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
+    for (rule, violations) in verdicts.clone().flat_map(|verdict| &verdict.check.violated) {
+        let total = counts.entry(rule).or_default();
+        *total = total.saturating_add(*violations);
+    }
+    let warning = |(name, violations): (&str, u64)| {
+        let violations = pluralize(violations as usize, "violation");
+        // A later version may have further rules.
+        let demand = match name.parse::<Rule>() {
+            Ok(rule) => format!(", which demands: {}", rule.sentence()),
+            Err(_) => ".".to_owned(),
+        };
+        Text::warning(format!("{violations} of the rule “{name}”{demand}"))
+    };
+    let mut warnings: Vec<Text> = counts.into_iter().map(warning).collect();
+    let wrong = sum(verdicts.map(|verdict| verdict.wrong_answers));
+    if wrong > 0 {
+        let responses = pluralize(wrong as usize, "wrong response");
+        warnings.push(Text::warning(format!("Clients got {responses}.")));
+    }
+    warnings
 }
 
 fn table(violated: &[(&Stress, &StressVerdict)]) -> Table {
