@@ -34,6 +34,10 @@ fn an_empty_cell_can_be_a_label() {
     let dir = tempfile::tempdir().unwrap();
     for (lines, expected) in [
         ("fault,tps kill,50 ,90 kill,52 ,92", "51 91"),
+        (
+            "nodes,fault,tps 3,kill,50 3,,90 5,pause,40 5,,80",
+            "40 50 80 90",
+        ),
         ("fault,tps ,90 kill,50 ,92 pause,70 ,94", "50 70 92"),
         ("fault,tps kill,50 kill,52 ,90 pause,70 ,92", "51 70 91"),
     ] {
@@ -87,6 +91,7 @@ fn a_row_that_sums_up_its_group_is_skipped() {
             "90 80 30",
         ),
         ("way,tps Total,170 a,90 b,80", "90 80"),
+        ("load,tps low,10 average,30 high,90 Total,130", "10 30 90"),
         ("way;tps a;90,2 b;80,4 Mean;85,3", "90 80"),
         ("way,tps a,90 a,80 Average,85 b,60 b,50 Average,55", "85 55"),
         (

@@ -3,12 +3,15 @@
 
 use std::collections::HashSet;
 
-use super::column::Column;
+use super::column::{Column, groups, having};
 use super::error::Refusal;
+use super::names::Meaning;
 
-/// Refuses the first of the `columns` that looks merged.
-pub(super) fn refuse<'c>(mut columns: impl Iterator<Item = &'c Column>) -> Result<(), Refusal> {
-    let Some(column) = columns.find(|column| looks_merged(column)) else {
+/// Refuses the first column that `is_candidate` and looks merged.
+pub(super) fn refuse(columns: &[Column], is_candidate: fn(&Column) -> bool) -> Result<(), Refusal> {
+    let mut candidates = columns.iter().filter(|column| is_candidate(column));
+    let is_merged = |column: &&Column| looks_merged(column) && !has_baselines(column, columns);
+    let Some(column) = candidates.find(is_merged) else {
         return Ok(());
     };
     let empty_rows = (0..column.texts.len()).filter(|row| column.texts[*row].is_empty());
@@ -38,4 +41,15 @@ fn looks_merged(column: &Column) -> bool {
         }
     }
     labels_above_gaps.len() > 1
+}
+
+/// Whether the other settings keep each label and the empty cells below it apart from all other
+/// labels. Those rows are then its baseline, such as a run without the fault, and nothing is mixed.
+fn has_baselines(column: &Column, columns: &[Column]) -> bool {
+    let others = having(columns, Meaning::is_setting).filter(|other| other.name != column.name);
+    groups(column.texts.len(), others).iter().all(|rows| {
+        let label = &column.texts[rows[0]];
+        let mut texts = rows.iter().map(|row| &column.texts[*row]);
+        !label.is_empty() && texts.all(|text| text.is_empty() || text == label)
+    })
 }

@@ -335,7 +335,7 @@ fn read_trials(
         return Err(Refusal::NoRows);
     }
     labels::find(&mut columns)?;
-    merged_cells::refuse(having(&columns, Meaning::is_setting))?;
+    merged_cells::refuse(&columns, |column| column.meaning.is_setting())?;
     // Refuse the wrong kind of file first, so that the user does not fix its cells in vain.
     if choices.each_row.is_none() {
         refuse_request_log(&columns)?;

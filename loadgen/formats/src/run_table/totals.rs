@@ -101,6 +101,7 @@ fn find(
             .map(|column| Role::of(column, is_long_form, choices))
             .collect(),
         columns,
+        first_row: rows.start,
         runs: rows
             .filter(|row| candidates.binary_search(row).is_err())
             .collect(),
@@ -158,6 +159,7 @@ struct File<'c> {
     columns: &'c [Column],
     /// One for each column.
     roles: Vec<Role>,
+    first_row: usize,
     /// The rows without a word for a total, in ascending order.
     runs: Vec<usize>,
 }
@@ -182,7 +184,8 @@ impl File<'_> {
             })
     }
 
-    /// Compares a row with all runs, with the block above it, and with the runs that share its labels.
+    /// Compares a row with all runs, with the block above it, with the runs that share its labels,
+    /// and with all rows above it, of which some may be a configuration named `average`.
     fn sums_up_a_group(&self, row: usize) -> bool {
         let above = &self.runs[..self.runs.partition_point(|run| *run < row)];
         let block = above.chunk_by(|run, next| run + 1 == *next).next_back();
@@ -194,7 +197,13 @@ impl File<'_> {
                 with_same_labels.retain(agrees);
             }
         }
-        let groups = [&self.runs, block.unwrap_or_default(), &with_same_labels];
+        let all_above: Vec<usize> = (self.first_row..row).collect();
+        let groups: [&[usize]; 4] = [
+            &self.runs,
+            block.unwrap_or_default(),
+            &with_same_labels,
+            &all_above,
+        ];
         // The decimal mark is not yet known.
         let sums_up = |group: &[usize]| {
             ['.', ',']

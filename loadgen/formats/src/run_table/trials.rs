@@ -146,8 +146,9 @@ pub(super) fn refuse_repeated(table: &RunTable) -> Result<(), Refusal> {
         return Err(Refusal::Requests(latency.name.clone()));
     }
     // Empty cells may have kept a setting from being recognized.
-    let unknown = table.columns.iter().filter(|column| column.is_unknown());
-    merged_cells::refuse(unknown.filter(|column| !column.words().is_incidental(true)))?;
+    merged_cells::refuse(&table.columns, |column| {
+        column.is_unknown() && !column.words().is_incidental(true)
+    })?;
     let missed_setting = (table.columns.iter())
         .filter(|column| column.basis != Basis::Chosen)
         .filter(|column| column.varies_in(&repeated) && !column.frequencies().contains(&1))
