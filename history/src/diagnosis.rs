@@ -147,6 +147,8 @@ impl Evidence<'_> {
             Rule::Lost | Rule::OrderConflict | Rule::RealTimeOrder => self.cause_of_loss(),
             Rule::Duplicate => self.cause_of_duplicate(),
             Rule::FailedAppeared => Some(Mistake::WrongRefusal),
+            // The message may as well be lost, which has other causes.
+            Rule::StaleRead if self.store.is_interrupted => None,
             Rule::StaleRead | Rule::BackwardsRead => self.cause_of_old_read(),
             Rule::AppliedIndex => self.cause_of_old_read().or(Some(Mistake::WrongIndex)),
             Rule::FutureRead | Rule::PageShort => Some(Mistake::WrongIndex),

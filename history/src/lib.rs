@@ -87,6 +87,7 @@
 //! Faults and damaged files:
 //!
 //! - A fault begins with a line of its kind, and may end with a line of one of the kinds in [`ENDS`].
+//! - A line of the kind [`INTERRUPT`] says that the run ended without its final reads.
 //! - A torn last line, as a crash of the recorder leaves it, is ignored and noted in the verdict.
 //!   Empty lines at the end are ignored. Every other bad line is an error that names the line: a
 //!   verdict on half of a history would be worthless.
@@ -175,7 +176,8 @@
 //!   linearizable or lease read that had to show it does not. If a later read shows it, the read that
 //!   misses it is a `stale-read`. So is a read of an older state at another replica than the one that
 //!   the acknowledgement names, unless a replica was restarted in between. If any read shows the
-//!   message at another seq, it is a `duplicate`.
+//!   message at another seq, it is a `duplicate`. In an interrupted run, every read that misses a
+//!   message is a `stale-read`, because the final reads might have shown it.
 //!
 //! The check takes O(n log n) time for n operations and values, and an inbox takes as many steps as its
 //! user has rooms.
@@ -227,7 +229,7 @@ mod writer;
 pub use check::{check, check_bytes, check_file};
 pub use error::{Conflict, HistoryError, JsonError, LineError};
 pub use explain::USUAL_CAUSE;
-pub use fault::{ENDS, Fault, RESTARTS};
+pub use fault::{ENDS, Fault, INTERRUPT, RESTARTS};
 pub use in_memory::History;
 pub use limits::{MAX_EXPORTED_LIST_BYTES, MAX_HISTORY_BYTES, MAX_LINE_BYTES, MAX_WHOLE_BYTES};
 pub use line::{Event, Line, parse_line};

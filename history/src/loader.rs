@@ -5,6 +5,7 @@ use std::hash::BuildHasherDefault;
 
 use crate::compact_line::{Entry, EntryEvent, Id, Outcome, PageRequest, Value};
 use crate::error::{Conflict, LineError};
+use crate::fault::INTERRUPT;
 use crate::interner::{IdHash, Interner};
 use crate::op::{Consistency, Kind};
 use crate::range_checks::{check_numbers, checked_next_index};
@@ -121,6 +122,10 @@ impl Loader {
                 outcome,
                 values,
             )?,
+            EntryEvent::Fault(fault) if fault.f == INTERRUPT => {
+                self.store.is_interrupted = true;
+                Owner::Nothing
+            }
             EntryEvent::Fault(fault) => {
                 let index = checked_next_index(&self.store.faults)?;
                 self.store.faults.push((line, fault));

@@ -110,7 +110,8 @@ pub(crate) fn judge(store: &Store, seq_table: &SeqTable, found: &mut Violations)
 }
 
 /// Reports missing messages. If the last fresh read that had to show a message misses it, the
-/// message is lost and reported once. Otherwise each read that misses it is stale.
+/// message is lost and reported once. Otherwise each read that misses it is stale. An interrupted
+/// run lacks the final reads, so it cannot tell the two apart.
 fn report_missing(
     store: &Store,
     seq_table: &SeqTable,
@@ -168,7 +169,15 @@ fn report_missing(
             });
             last == Some(false)
         });
-        if lost {
+        if lost && store.is_interrupted {
+            found.add_once(Rule::StaleRead, message, &[ack, Some(page.complete)], || {
+                format!(
+                    "{} of room {name} misses seq {seq}, which was acknowledged before it began. The run was \
+                     interrupted before its final reads, so it is unknown whether the message still exists.",
+                    capitalized(read_name(page.consistency))
+                )
+            });
+        } else if lost {
             found.add_once(Rule::Lost, message, &[ack, Some(page.complete)], || {
                 let more = seq_table.rooms[page.room].acknowledged_above(page.last()).count();
                 format!(

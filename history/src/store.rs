@@ -309,6 +309,8 @@ pub(crate) struct Store {
     pub(crate) irregular: Vec<Irregular>,
     /// How many of the newest messages the cluster must keep; none for all.
     pub(crate) retain_messages: Option<u64>,
+    /// Whether the run ended without its final reads.
+    pub(crate) is_interrupted: bool,
     pub(crate) skips: Vec<Skip>,
     /// The counts of outcomes for each kind and consistency, in the order of `loader::COUNTERS`.
     pub(crate) outcomes: [Outcomes; 7],

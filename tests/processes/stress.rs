@@ -181,6 +181,9 @@ async fn an_interrupted_run_keeps_its_results_and_leaves_no_process() {
     );
     let stored = fs::read_to_string(dir.path().join(format!("results/verdict/{RUN}.json")));
     assert!(stored.expect("the verdict is kept").contains("interrupted"));
+    let history = fs::read_to_string(&path).expect("the history is kept");
+    assert_eq!(history.matches(r#""f":"interrupt""#).count(), 1);
+    assert!(!verdict.check.faults.contains_key("interrupt"));
     let row = Results::open(dir.path().join("results"));
     assert_eq!(row.row(RUN, "all").verdict.as_str(), "invalid:interrupted");
     until("no process uses its directory", async || {

@@ -205,6 +205,9 @@ impl ActiveRun<'_> {
                 recovery.failures.push(failure.into());
             }
         }
+        if self.context.stop.is_stopped() {
+            self.journal.nemesis(telegraft_history::INTERRUPT, None, "");
+        }
         Ok(self.gather_output(&load, nemesis, recovery, observed).await)
     }
 
