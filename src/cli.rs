@@ -83,6 +83,23 @@ enum Command {
     Man(man::Args),
 }
 
+impl Command {
+    fn reads_results(&self) -> bool {
+        use Command::{Bench, Compare, FindMax, Load, Plot, Report, Stress, Table};
+        matches!(
+            self,
+            Bench(_)
+                | Load(_)
+                | FindMax(_)
+                | Stress(_)
+                | Report(_)
+                | Table(_)
+                | Plot(_)
+                | Compare(_)
+        )
+    }
+}
+
 impl Cli {
     /// Parses the arguments, of which the first is the program's name.
     pub(crate) fn read(mut arguments: Vec<OsString>) -> Result<Cli, clap::Error> {
@@ -95,6 +112,9 @@ impl Cli {
 
     /// Runs the subcommand.
     pub(crate) fn run(self) -> Result<Exit, Failure> {
+        if self.command.reads_results() {
+            telegraft_analysis::start_threads();
+        }
         match self.command {
             Command::Bench(args) => bench::run(*args),
             Command::Load(args) => load::run(args),

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use telegraft_analysis::report::query::{PlotFormat, PlotLayout, Size};
+use telegraft_analysis::report::query::{PlotFormat, PlotLayout, Size, is_saved_svg};
 
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
@@ -28,6 +28,8 @@ Examples:
 
   A run over time, with its faults marked:
     telegraft plot results/crash --x time --y throughput,p99 --out crash.png";
+
+const DEFAULT_FILE: &str = "plot.svg";
 
 const APPEARANCE: &str = "Appearance";
 
@@ -93,6 +95,8 @@ pub(crate) struct Args {
     #[arg(long, value_name = "WxH", help_heading = APPEARANCE)]
     size: Option<Size>,
     /// File to write: .svg, .pdf or .png [default: plot.svg].
+    ///
+    /// The default name replaces only an earlier plot.
     #[arg(long, value_name = "FILE", help_heading = heading::OUTPUT)]
     out: Option<PathBuf>,
     /// Print the plot's points as JSON, in place of a picture.
@@ -111,7 +115,7 @@ enum LogAxes {
 }
 
 pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
-    let file = args.out.as_deref().unwrap_or(Path::new("plot.svg"));
+    let file = args.out.as_deref().unwrap_or(Path::new(DEFAULT_FILE));
     let format = match extension(file) {
         _ if args.json => PlotFormat::Json,
         Some(format) => format,
@@ -138,5 +142,15 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
         format,
     };
     let out = if args.json { None } else { Some(file) };
+    if args.out.is_none() && !args.json && !args.query.list && is_foreign(file) {
+        return Err(Failure::usage(format!(
+            "{DEFAULT_FILE} was not written by `telegraft plot`: name another file with --out, or replace it with --out {DEFAULT_FILE}"
+        )));
+    }
     args.query.run(out, |query| query.plot(&layout))
+}
+
+/// Whether `file` has any other content than an earlier plot.
+fn is_foreign(file: &Path) -> bool {
+    file.metadata().is_ok_and(|existing| existing.len() > 0) && !is_saved_svg(file)
 }

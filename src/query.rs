@@ -58,7 +58,7 @@ pub(crate) struct QueryArgs {
     no_ci: bool,
     /// List the settings with their values, and the metrics.
     #[arg(long)]
-    list: bool,
+    pub(crate) list: bool,
     #[command(flatten)]
     user_table: UserTableArgs,
 }

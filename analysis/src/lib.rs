@@ -8,6 +8,7 @@
 //! | module | subject |
 //! |---|---|
 //! | `number`, [`stats`] | numbers as text, and statistics over trials |
+//! | `threads` | the threads for parallel work |
 //! | `input` | reading result directories |
 //! | `groups` | the trials of each configuration, and differences between configurations |
 //! | `plots`, [`report`] | figures, tables and sentences |
@@ -28,12 +29,14 @@ mod number;
 mod plots;
 pub mod report;
 pub mod stats;
+mod threads;
 pub mod write_up;
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use telegraft_formats::results::{Problem, ResultsError};
+pub use threads::start_threads;
 
 /// Why there is no report.
 ///

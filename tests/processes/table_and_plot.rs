@@ -228,3 +228,40 @@ async fn a_cdf_agrees_with_the_samples() {
     }
     assert!(points.len() > 10 && points[points.len() - 1]["y"] == 100.0);
 }
+
+#[tokio::test]
+async fn the_default_name_replaces_only_an_earlier_plot() {
+    let dir = workspace();
+    let content = || fs::read_to_string(dir.path().join("plot.svg")).expect("it exists");
+    let drawing = "<svg xmlns=\"http://www.w3.org/2000/svg\"><text>mine</text></svg>";
+    file(dir.path(), "plot.svg", drawing);
+    let plot = "plot mine.csv --x replicas";
+    run(&dir, plot)
+        .await
+        .exits_with(2)
+        .says(&["--out plot.svg"]);
+    for option in ["--json", "--list"] {
+        run(&dir, &format!("{plot} {option}")).await.exits_with(0);
+    }
+    assert_eq!(content(), drawing);
+    run(&dir, &format!("{plot} --out plot.svg"))
+        .await
+        .exits_with(0);
+    run(&dir, &format!("{plot} --title Second"))
+        .await
+        .exits_with(0);
+    assert!(content().contains("Second"));
+}
+
+#[tokio::test]
+async fn results_are_read_even_if_no_thread_starts() {
+    let dir = workspace();
+    for line in ["table a", "report a"] {
+        let mut command = telegraft(&line.split(' ').collect::<Vec<_>>());
+        // No system has room for such a stack.
+        let stack_bytes = (1_u64 << 60).to_string();
+        command.current_dir(&dir).env("RUST_MIN_STACK", stack_bytes);
+        let alone = Running::start(&mut command).ended().await.exits_with(0);
+        assert_eq!(alone.stdout, run(&dir, line).await.stdout);
+    }
+}

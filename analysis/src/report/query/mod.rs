@@ -31,7 +31,7 @@ use std::str::FromStr;
 pub use plot::{PlotFormat, PlotLayout, Size};
 pub use renames::Rename;
 pub(crate) use results::{MAX_RATE, Results};
-pub use saved::{is_saved_table, marked_as_saved};
+pub use saved::{is_saved_svg, is_saved_table, marked_as_saved};
 pub use table::{TableFormat, TableLayout};
 use telegraft_formats::run_table::Choices;
 pub(crate) use view::View;

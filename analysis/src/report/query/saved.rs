@@ -1,9 +1,10 @@
-//! Marks and recognises the files of `telegraft table`. They belong to the user, so a report leaves
-//! them alone, even among its own tables.
+//! Marks and recognises the files of `telegraft table` and `telegraft plot`. They belong to the
+//! user, so a report leaves them alone, even among its own files.
 
 use std::path::Path;
 
 use super::TableFormat;
+use crate::plots::SVG_CLASS;
 use crate::report::output::own_files::head;
 
 const MARK: &str = "Written by `telegraft table`.";
@@ -17,6 +18,14 @@ pub fn marked_as_saved(table: &str, format: TableFormat) -> String {
         TableFormat::Markdown => format!("<!-- {MARK} -->\n\n{table}"),
         TableFormat::Text | TableFormat::Csv | TableFormat::Json => table.to_owned(),
     }
+}
+
+/// Whether the file is an SVG as `telegraft plot` wrote it.
+pub fn is_saved_svg(path: &Path) -> bool {
+    let head = head(path).unwrap_or_default();
+    let first_element = head.split('>').next().unwrap_or_default();
+    first_element.starts_with("<svg ")
+        && first_element.contains(&format!("class=\"{SVG_CLASS} custom\""))
 }
 
 /// Whether `telegraft table` wrote the file, in any format but text.
