@@ -233,3 +233,32 @@ fn the_recipe_for_ci_finds_main_from_a_shallow_checkout() {
     let output = output.expect("the shell runs");
     assert!(output.status.success(), "{output:?}");
 }
+
+#[tokio::test]
+async fn a_rebuilt_baseline_stops_the_suite_until_it_is_restored() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let dir = dir.path();
+    let (out, new) = (path_in(dir, "results"), path_in(dir, "new"));
+    // The baseline replaces itself when its second cluster starts.
+    let text = format!(
+        "case $* in *baseline*-t2*) [ -e '{new}' ] && mv '{new}' \"$0\";; esac\nexec '{BINARY}' \"$@\""
+    );
+    let path = script(dir, "old", &text);
+    script(dir, "new", &format!("exec '{BINARY}' \"$@\""));
+    let settings = "duration = '300ms'\ntrials = 2";
+    let stopped = bench(dir, settings, &["--baseline-bin", &path]).await;
+    stopped.exits_with(1).says(&["old has changed"]);
+    let baseline_runs = || {
+        let results = Results::open(&out);
+        let runs = results.runs().into_iter();
+        runs.filter(|run| run.contains("baseline")).count()
+    };
+    assert_eq!(baseline_runs(), 1);
+
+    let resume = ["bench", "--resume", &out, "--baseline-bin", &path];
+    run(&resume).await.says(&["use the same binary"]);
+    script(dir, "old", &text);
+    run(&resume).await;
+    assert_eq!(baseline_runs(), 2);
+}

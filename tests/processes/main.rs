@@ -60,6 +60,7 @@ mod page;
 mod peers;
 mod precision;
 mod preload;
+mod privacy;
 mod released;
 mod renewal;
 mod replaced_program;

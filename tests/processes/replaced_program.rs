@@ -48,24 +48,27 @@ async fn later_trials_run_the_program_of_the_first_one() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_suite_measures_only_one_build_of_a_users_program() {
-    // The file changes in the middle of the first run, without any timing in the test.
+    // An imported module changes in the middle of the first run, without any timing in the test.
     let edit = (
         "            return self.apply(room_id, author, body)\n",
         "            if '-t1' in str(self.log.name) and not os.path.exists('edited'):\n                \
          open('edited', 'w').close()\n                \
-         print('# another build', file=open('mine.py', 'a'), flush=True)\n            \
+         print('# another build', file=open('raft.py', 'a'), flush=True)\n            \
          return self.apply(room_id, author, body)\n",
     );
-    let Some(project) = Project::single(&[edit]) else {
+    let Some(project) = Project::single(&[
+        edit,
+        ("import threading\n", "import threading\nimport raft\n"),
+    ]) else {
         return;
     };
     let _slot = slot().await;
-    let script = project.path().join("mine.py");
+    let script = file(project.path(), "raft.py", "DELAY_S = 0\n");
     let original = fs::read(&script).expect("it exists");
     let bench = "bench send-only --system-file mine.toml --replicas 1 --clients 2 --trials 2 \
                  --warmup 0s --duration 200ms --out results";
     let stopped = project.run(bench).await.exits_with(1);
-    let stopped = stopped.says(&["before mine-1-send-only-t2", "mine.py has changed"]);
+    let stopped = stopped.says(&["before mine-1-send-only-t2", "raft.py has changed"]);
     assert_eq!(project.results().runs(), ["mine-1-send-only-t1"]);
 
     let (_, advice) = stopped
@@ -76,7 +79,7 @@ async fn a_suite_measures_only_one_build_of_a_users_program() {
     let refused = project.run(resume).await.exits_with(1);
     refused.says(&[
         "cannot resume",
-        "the program of mine has changed",
+        "raft.py has changed",
         "Restore the earlier build",
     ]);
     assert_eq!(project.results().runs().len(), 1);

@@ -379,7 +379,7 @@ async fn exact_offsets_cause_no_warning_of_bursts() {
 }
 
 #[tokio::test]
-async fn a_recording_replaces_neither_the_replayed_file_nor_a_pipe() {
+async fn a_recording_replaces_neither_the_replayed_file_nor_another_kind_of_file() {
     let dir = TempDir::new().expect("a directory");
     let text = "ts,user,room,text\n1772366401,ada,a,hi\n";
     let export = file(dir.path(), "export.csv", text);
@@ -392,13 +392,21 @@ async fn a_recording_replaces_neither_the_replayed_file_nor_a_pipe() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let target = listener.local_addr().expect("it has one").to_string();
     let replays = "which this run replays";
-    let workload = file(dir.path(), "mine.toml", "");
+    let workload = file(dir.path(), "mine.toml", "rate = 5");
+    let other_export = file(dir.path(), "other.csv", text);
+    let with_texts = file(
+        dir.path(),
+        "texts.csv",
+        "offset,user,operation,room,size,text\n",
+    );
     for (record, why) in [
         (&export, replays),
         (&soft, replays),
         (&hard, replays),
         (&pipe, "not a regular file"),
-        (&workload, "a configuration file"),
+        (&workload, "not a recording"),
+        (&other_export, "not a recording"),
+        (&with_texts, "not a recording"),
     ] {
         let options = ["--replay", &export, "--record", record, "--out", &out];
         for command in [&["bench"][..], &["load", "--target", &target]] {
@@ -553,4 +561,21 @@ async fn spread_times_are_reported_and_never_resume_bursts() {
     add_trial(&out);
     let refused = run(&["bench", "--resume", &out]).await;
     refused.exits_with(1).says(&["telegraft: earlier-"]);
+}
+
+#[tokio::test]
+async fn a_recording_replaces_an_empty_file_and_an_earlier_recording() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let record = file(dir.path(), "day.csv", "");
+    for user in ["ada", "bob"] {
+        let text = format!("offset,user,room,text\n0,{user},a,hi\n0.1,{user},a,hi\n");
+        let export = file(dir.path(), "export.csv", &text);
+        let out = path_in(dir.path(), user);
+        let options = ["--replay", &export, "--record", &record, "--out", &out];
+        let one_run = "bench --systems telegraft --replicas 1 --trials 1".split(' ');
+        run(&one_run.chain(options).collect::<Vec<_>>()).await;
+        let recorded = fs::read_to_string(&record).expect("it exists");
+        assert_eq!(recorded.matches(user).count(), 2, "{recorded}");
+    }
 }

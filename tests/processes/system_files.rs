@@ -288,7 +288,7 @@ async fn a_command_that_ended_in_its_pilot_run_can_be_repeated_and_wrong_answers
 
 #[tokio::test]
 #[ignore = "slow: CI runs it"]
-async fn results_have_the_file_and_never_start_it() {
+async fn a_resume_needs_the_same_system_file_again() {
     let Some(project) = Project::single(&[]) else {
         return;
     };
@@ -300,9 +300,8 @@ async fn results_have_the_file_and_never_start_it() {
     assert_eq!(row.audit, AuditResult::Ok);
     assert!(row.cluster_cpu_cores > 0.0, "the shell's child counts");
     let text = fs::read_to_string(project.path().join("mine.toml")).expect("it was written");
-    assert_eq!(results.text("system-mine.toml"), text);
     let report = results.text("report.md");
-    let again = "bench suite.toml --system-file system-mine.toml --systems telegraft";
+    let again = "bench suite.toml --system-file mine.toml --systems telegraft";
     assert!(report.contains(again), "{report}");
 
     let ended = project.run("bench results/suite.toml").await;

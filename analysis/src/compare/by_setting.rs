@@ -254,7 +254,7 @@ fn are_partners(one: &Configuration, other: &Configuration, setting: Setting) ->
     if setting == Setting::Part {
         return one.is_same(other);
     }
-    if a.system == b.system && one.edited_lines(other).is_some() {
+    if a.system == b.system && one.has_other_system_file(other) {
         return false;
     }
     let sides = [(a, &settings(a)), (b, &settings(b))];

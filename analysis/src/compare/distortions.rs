@@ -1,5 +1,5 @@
-//! Warns about the compared values that a report would mark. The warnings change no value and no
-//! verdict.
+//! Warns about the compared values that a report would mark. The warnings change no value. A
+//! disturbed baseline also makes a check for regressions incomplete.
 
 use telegraft_formats::results::cause::Cause;
 
@@ -14,6 +14,25 @@ use crate::report::document::Doubt;
 /// Returns the distortions of the included ones among `runs`, because only these are compared. It
 /// leaves out those that the warnings on the runs' causes name. `groups` cover the whole result.
 pub(super) fn of_included_runs(runs: &[&Run], groups: &[Group<'_>]) -> Vec<Distortion> {
+    let mut distortions = marks(runs, groups);
+    let causes: Vec<Cause> = runs.iter().flat_map(|run| run.causes()).collect();
+    distortions.retain(|distortion| !causes.iter().any(|cause| names(*cause, *distortion)));
+    distortions
+}
+
+/// Returns the disturbances for which a report marks the included ones among `runs`.
+pub(super) fn disturbances(runs: &[&Run], groups: &[Group<'_>]) -> Vec<DisturbanceKind> {
+    let marks = marks(runs, groups).into_iter();
+    let kinds = marks.filter_map(|mark| match mark {
+        // A check also compares the trials without stalls. A ramp is how the system behaves.
+        Distortion::Disturbance(DisturbanceKind::Stall | DisturbanceKind::Ramp) => None,
+        Distortion::Disturbance(kind) => Some(kind),
+        _ => None,
+    });
+    kinds.collect()
+}
+
+fn marks(runs: &[&Run], groups: &[Group<'_>]) -> Vec<Distortion> {
     let is_compared =
         |run: &&Run| run.is_included() && runs.iter().any(|own| std::ptr::eq(*own, *run));
     let mut distortions = Vec::new();
@@ -23,8 +42,6 @@ pub(super) fn of_included_runs(runs: &[&Run], groups: &[Group<'_>]) -> Vec<Disto
             distortions.extend(group.part(compared).distortions());
         }
     }
-    let causes: Vec<Cause> = runs.iter().flat_map(|run| run.causes()).collect();
-    distortions.retain(|distortion| !causes.iter().any(|cause| names(*cause, *distortion)));
     distinct(distortions)
 }
 

@@ -68,7 +68,9 @@ use crate::input::run::Run;
 /// If a directory does not exist, or a file has an unknown format.
 pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, AnalysisError> {
     let paths = [a, b].map(|paths| {
-        let shown = paths.iter().map(|path| path.display().to_string());
+        let shown = paths
+            .iter()
+            .map(|path| telegraft_formats::home::shown(path));
         shown.collect::<Vec<_>>().join(", ")
     });
     let short_names = names::short_names(&[a, b]);

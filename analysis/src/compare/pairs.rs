@@ -1,18 +1,17 @@
 //! Selects the configurations that are compared with each other.
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 use std::fmt;
-use std::fs;
 
-use telegraft_formats::results::{Measurement, RunLine, SettingValue};
+use telegraft_formats::results::{Measurement, ResultDir, RunLine, SettingValue};
 use telegraft_formats::settings::Setting;
-use telegraft_formats::systems::SystemFile;
 use telegraft_formats::workload::AS_NEEDED;
 
 use super::distortions;
 use super::trial::{self, Trial};
 use crate::groups::differences::changed;
 use crate::groups::distortion::Distortion;
+use crate::groups::disturbance::DisturbanceKind;
 use crate::groups::group::{Group, groups, runs_in_planned_order};
 use crate::groups::settings::{Aspect, CLOSED, Settings, settings};
 use crate::groups::stalls::Waits;
@@ -24,7 +23,6 @@ use crate::input::system::{
 };
 use crate::lists::{distinct, grouped_by, text_if};
 use crate::number::{Number, all_digits, spread};
-use crate::report::document::text::shortened;
 use crate::report::document::{Doubt, RowFacts};
 use crate::report::wording::notes;
 
@@ -49,11 +47,13 @@ pub(super) struct Configuration {
     /// The name of the directory, if the same machine and build measured the configuration in another
     /// pool too.
     pub(super) directory: Option<String>,
-    /// The text of the system file, if the system has one.
-    system_file: Option<String>,
+    /// The hash of the system file, if the system has one.
+    system_file_hash: Option<String>,
     definition: Definition,
     /// See [`distortions::of_included_runs`].
     distortions: Vec<Distortion>,
+    /// See [`distortions::disturbances`].
+    disturbances: Vec<DisturbanceKind>,
     /// The facts of the included trials, without a name.
     facts: RowFacts,
 }
@@ -73,6 +73,8 @@ pub(super) struct Pair {
     pub(super) may_be_interleaved: bool,
     /// Why a report would mark the configuration of each side.
     pub(super) doubts: [Vec<Doubt>; 2],
+    /// What may have slowed the first side down.
+    pub(super) baseline_disturbances: Vec<DisturbanceKind>,
     pub(super) facts: [RowFacts; 2],
     /// Whether both sides have the same schedule of faults. Only then are the times after the
     /// faults compared.
@@ -95,9 +97,6 @@ pub(super) enum PairKind {
 /// A trial is an outlier if its slowest percentile is more than this many times that of its side's
 /// median trial.
 const OUTLIER_FACTOR: f64 = 5.0;
-
-/// The most characters that a warning quotes from a system file.
-const MAX_QUOTED_CHARS: usize = 300;
 
 /// Which trials a comparison uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -145,6 +144,15 @@ fn select_trials(side: &[Trial], selection: Selection, stall_us: u64) -> Vec<Tri
 }
 
 impl Pair {
+    /// Whether both sides took their trials in turn, in the same directories.
+    pub(super) fn is_interleaved(&self) -> bool {
+        let [first, second] = self.sides.each_ref().map(|trials| {
+            let directories = trials.iter().map(|trial| trial.round.source);
+            directories.collect::<BTreeSet<_>>()
+        });
+        self.may_be_interleaved && first == second
+    }
+
     /// Returns the shortest wait that counts as a stall. Both sides use one threshold, because the
     /// faster side would otherwise get a stricter one. The threshold is at least twice the longest
     /// wait of the median trial, so that a slightly longer wait does not count as a stall.
@@ -279,6 +287,7 @@ impl Configuration {
             sides: [self, other].map(|side| side.trials.clone()),
             may_be_interleaved: false,
             doubts: [self, other].map(Configuration::doubts),
+            baseline_disturbances: self.disturbances.clone(),
             facts: [self, other].map(|side| RowFacts {
                 name: side.name(),
                 ..side.facts.clone()
@@ -331,14 +340,13 @@ impl Configuration {
         Some(rows.map(value))
     }
 
-    /// Returns the lines of each system file that the other lacks, if the files differ.
-    pub(super) fn edited_lines(&self, other: &Configuration) -> Option<[String; 2]> {
-        let a = self.system_file.as_ref()?;
-        let b = other.system_file.as_ref()?;
-        if a == b {
-            return None;
-        }
-        Some([quote_lines_not_in(a, b), quote_lines_not_in(b, a)])
+    /// Whether both have a system file, and these differ.
+    pub(super) fn has_other_system_file(&self, other: &Configuration) -> bool {
+        let hashes = self
+            .system_file_hash
+            .as_ref()
+            .zip(other.system_file_hash.as_ref());
+        hashes.is_some_and(|(own, others)| own != others)
     }
 
     /// Returns the fields in which the stored workloads differ.
@@ -369,7 +377,7 @@ impl Configuration {
         let method_differs = self.trial_length() != other.trial_length()
             || delays_differ(a, b)
             || equivalent_matrix
-            || self.edited_lines(other).is_some()
+            || self.has_other_system_file(other)
             || differing_connections;
         if !method_differs || !self.edited_fields(other).is_empty() {
             return false;
@@ -425,13 +433,6 @@ impl fmt::Display for TrialLength {
     }
 }
 
-/// Quotes the lines of `text` that `other` lacks.
-fn quote_lines_not_in(text: &str, other: &str) -> String {
-    let other: HashSet<&str> = other.lines().collect();
-    let lines: Vec<&str> = text.lines().filter(|line| !other.contains(line)).collect();
-    format!("“{}”", shortened(&lines.join(" "), MAX_QUOTED_CHARS))
-}
-
 /// Returns warnings about matched configurations that differ in trial length, mechanism of delays,
 /// RTT matrix, connections or system file. Each configuration comes with its side's letter.
 pub(super) fn match_warnings<'a>(
@@ -446,9 +447,9 @@ pub(super) fn match_warnings<'a>(
             !one.definition.has_workload() || !other.definition.has_workload(),
             "; without suite.toml, an edited workload would go unnoticed",
         );
-        if let Some([lines_a, lines_b]) = one.edited_lines(other) {
+        if one.has_other_system_file(other) {
             warnings.push(format!(
-                "the system files differ: {lines_a} ({letter_a}), {lines_b} ({letter_b}){unchecked}"
+                "the system files of {letter_a} and {letter_b} differ{unchecked}"
             ));
         }
         if let Some(length_a) = one.trial_length()
@@ -554,9 +555,10 @@ fn group_into_configurations(
             directory: origins
                 .contains(&machine_and_build(first))
                 .then(|| directory.clone()),
-            system_file: system_file(data, first),
+            system_file_hash: system_file_hash(data, first),
             definition: Definition::new(data, first),
             distortions: distortions::of_included_runs(&runs, &report_groups),
+            disturbances: distortions::disturbances(&runs, &report_groups),
             facts: notes::facts(&Group::new(runs), String::new()),
         });
     }
@@ -575,15 +577,15 @@ fn group_into_configurations(
     configurations
 }
 
-/// Reads the copy of a run's system file.
-fn system_file(data: &Data, run: &Run) -> Option<String> {
-    let name = SystemFile::copy_name(run.config().system.as_str());
-    let path = data.sources[run.source].path.join(name);
-    // A link in somebody else's results must not bring a private file into the output.
-    if !path.symlink_metadata().ok()?.is_file() {
-        return None;
-    }
-    fs::read_to_string(path).ok()
+/// Reads the hash of a run's system file.
+fn system_file_hash(data: &Data, run: &Run) -> Option<String> {
+    let results = ResultDir::open(&data.sources[run.source].path).ok()?;
+    Some(
+        results
+            .read_system(run.config().system.as_str())
+            .ok()??
+            .xxh3,
+    )
 }
 
 /// A row of a configuration with its [`settings`].

@@ -14,7 +14,7 @@ use super::rows::{Correction, MetricRow, SideSample, Untestable};
 use super::stalls::Stalls;
 use super::trial::Statistic;
 use super::write::describe_row;
-use crate::lists::distinct;
+use crate::lists::{distinct, listed};
 use crate::number::sig3;
 use crate::report::wording::phrases::pluralize;
 use crate::stats::{ALPHA, Better, MIN_TRIALS, Verdict};
@@ -38,6 +38,7 @@ impl Comparison {
         regressions.not_judged.extend(self.missing_configurations());
         regressions.not_judged.extend(self.gaps.iter().cloned());
         regressions.not_judged.extend(self.failures());
+        regressions.not_judged.extend(self.disturbed_baselines());
         if regressions.judgement() == Judgement::Passed && !self.invalid.is_empty() {
             self.recheck_with_invalid_runs(&mut regressions);
         }
@@ -178,6 +179,27 @@ impl Comparison {
         failed
             .chain(unreadable.map(|(_, problem)| problem.to_string()))
             .collect()
+    }
+
+    /// Returns a message for each disturbed configuration of the first side, which may be so slow
+    /// that it hides a regression. Interleaved trials share their disturbances.
+    fn disturbed_baselines(&self) -> Vec<String> {
+        if self.compared == Compared::Halves {
+            return Vec::new();
+        }
+        let disturbed = self.pairs.iter().filter(|pair| {
+            pair.kind == PairKind::UnderTest
+                && !pair.baseline_disturbances.is_empty()
+                && !pair.is_interleaved()
+        });
+        let messages = disturbed.map(|pair| {
+            format!(
+                "{}: the baseline may be distorted by {}, which can hide a regression",
+                name(&pair.workload, &pair.system),
+                listed(&pair.baseline_disturbances, "and")
+            )
+        });
+        messages.collect()
     }
 
     /// Whether the check is incomplete if this row cannot be judged.

@@ -549,6 +549,7 @@ mod tests {
         };
         let pair = Pair {
             doubts: Default::default(),
+            baseline_disturbances: Vec::new(),
             facts: Default::default(),
             has_same_faults: true,
             has_faults_in_other_duration: false,

@@ -8,6 +8,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use telegraft_formats::home;
 use telegraft_formats::results::{Reason, SettingValue};
 use telegraft_formats::settings::Setting;
 
@@ -44,8 +45,9 @@ impl Data {
                 .collect();
             // `results/* network=results/delay` names a directory twice on purpose.
             self.problems.retain(|problem| {
+                let path = home::resolve(Path::new(&problem.file), Path::new(""));
                 problem.reason != Reason::from(GIVEN_TWICE)
-                    || !paths.contains(&canonical(Path::new(&problem.file)))
+                    || !path.is_ok_and(|path| paths.contains(&canonical(&path)))
             });
             self.named.push(NamedPaths {
                 name: name.clone(),

@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
+use telegraft_formats::home;
 use telegraft_formats::results::{Problem, Row as _, RunRow};
 use telegraft_formats::suite::inline_workloads;
 
@@ -13,7 +14,7 @@ use crate::input::read::{self, Directory};
 use crate::input::run::Run;
 use crate::input::{
     busy_disk, completeness, definition, drawn_runs, fault_schedule, hosts, locate,
-    machine_and_build, precedence, shards,
+    machine_and_build, precedence, privacy, shards,
 };
 use crate::lists::distinct;
 
@@ -57,6 +58,12 @@ impl Directories {
             skipped: located.problems,
             choose_drawn,
         })
+    }
+
+    /// Replaces the names of hosts by numbers.
+    pub(crate) fn with_numbered_hosts(mut self) -> Directories {
+        privacy::number_hosts(&mut self.all);
+        self
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -118,6 +125,7 @@ fn read_directory(path: &Path, choose_drawn: ChooseDrawn) -> Result<Directory, A
     let drawn = choose_drawn(&directory.runs.iter().collect::<Vec<_>>());
     directory.read_large_files(&drawn.into_iter().collect(), &source.workloads);
     directory.source = source;
+    privacy::remove_paths_and_logins(&mut directory);
     Ok(directory)
 }
 
@@ -187,7 +195,7 @@ impl Data {
             } else {
                 path.join(&problem.file)
             };
-            let file = file_path.display().to_string();
+            let file = home::shown(&file_path);
             self.unreadable.get_or_insert(Problem { file, ..problem });
         }
         let mut problems = std::mem::take(&mut directory.problems);
@@ -248,7 +256,7 @@ fn locate_all(paths: &[PathBuf]) -> Result<Located, AnalysisError> {
         for directory in found.directories {
             let is_new = known.insert(locate::canonical(&directory));
             if !is_new {
-                let problem = Problem::of_file(directory.display(), locate::GIVEN_TWICE);
+                let problem = Problem::of_file(home::shown(&directory), locate::GIVEN_TWICE);
                 located.problems.push(problem);
                 continue;
             }
@@ -311,5 +319,5 @@ fn names(directories: &[Directory]) -> Vec<String> {
     if unique.len() == directories.len() {
         return paths().map(last_component).collect();
     }
-    paths().map(|path| path.display().to_string()).collect()
+    paths().map(|path| home::shown(path)).collect()
 }

@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use telegraft_formats::home;
 use telegraft_formats::results::{
     ClusterRow, EventRow, IntervalRow, ProbeRow, Problem, ResultsError, Row as _, RunRow, StageRow,
     for_each_row, is_mac_companion,
@@ -113,7 +114,7 @@ pub(super) fn canonical(path: &Path) -> PathBuf {
 fn skipped(paths: Vec<PathBuf>, reason: &str) -> Vec<Problem> {
     paths
         .iter()
-        .map(|path| Problem::of_file(path.display(), reason))
+        .map(|path| Problem::of_file(home::shown(path), reason))
         .collect()
 }
 

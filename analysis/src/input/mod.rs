@@ -21,6 +21,7 @@
 //! | `failures.rs` | the attempts that left no results |
 //! | `suite_history.rs` | a suite that ended early, or whose program changed |
 //! | `read.rs` | reading one directory |
+//! | `privacy.rs` | removing paths, logins and host names |
 //! | `completeness.rs`, `drawn_runs.rs` | missing rows, and the runs that are plotted over time |
 //! | `shards.rs`, `slo.rs` | merging shards, and checking SLOs |
 //! | `definition.rs`, `fault_schedule.rs` | the settings that come from `suite.toml`: `variant` and `fault` |
@@ -64,6 +65,7 @@ pub(crate) mod fault_schedule;
 pub(crate) mod gather;
 mod old_faults;
 mod precedence;
+mod privacy;
 mod read;
 pub(crate) mod slo;
 mod subject;

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs;
 use std::path::Path;
 
+use telegraft_formats::home;
 use telegraft_formats::results::{
     ElectionRow, EventRow, FailureRow, GeneratorRow, Hlog, HlogInterval, PositionRow, Problem,
     ReadConsistency, RefusalRow, ResultDir, ResultsError, Row, RunLine, RunRow, Shard, StageRow,
@@ -21,7 +22,7 @@ use telegraft_formats::suite::{JobOptions, Overrides, Suite};
 use telegraft_formats::workload::Workload;
 
 use crate::input::audit_row::{AuditRow, is_violation};
-use crate::input::data::Source;
+use crate::input::data::{Recording, Source};
 use crate::input::locate::{exists, has_only_situations};
 use crate::input::machine_and_build::{Resume, same, same_hosts, setup_changes};
 use crate::input::run::Run;
@@ -100,6 +101,10 @@ impl Directory {
         if exists(dir.path(), RECORDINGS) {
             let recordings = self.read_small_file(dir, RECORDINGS, |dir| dir.read_json(RECORDINGS));
             self.source.recordings = recordings.unwrap_or_default();
+            // Spell each path as the workloads do.
+            for Recording { file, .. } in &mut self.source.recordings {
+                *file = home::resolve(file, dir.path()).unwrap_or_default();
+            }
         }
         if let Err(error) = self.read_resumes(dir) {
             self.problems.push(error.into());

@@ -168,3 +168,37 @@ fn settings_are_checked_without_their_unpaired_configurations() {
     assert_eq!(regressions.judgement(), Judgement::Regressed);
     assert!(regressions.not_judged.is_empty(), "{regressions:?}");
 }
+
+#[test]
+fn a_disturbed_baseline_makes_the_check_incomplete_unless_the_trials_are_interleaved() {
+    let disturbed = |fixture| Fixture {
+        edit_row: |row| row.machine_stolen = Some(0.3),
+        ..fixture
+    };
+    let judged = |mut comparison: Comparison| comparison.find_regressions(0.05).judgement();
+    let slower = Fixture {
+        ok_per_s: 4_000.0,
+        ..steady()
+    };
+    for (before, after, expected) in [
+        (disturbed(steady()), steady(), Judgement::Incomplete),
+        (disturbed(steady()), slower, Judgement::Regressed),
+        (steady(), disturbed(steady()), Judgement::Passed),
+    ] {
+        assert_eq!(judged(compared(&[before], &[after])), expected);
+    }
+
+    let dir = tempfile::tempdir().unwrap();
+    let sides = ["fifo", "lanes"].map(|mailbox| {
+        disturbed(Fixture {
+            mailbox,
+            ..steady()
+        })
+    });
+    let by_mailbox = |paths: &[_]| judged(compare::by(paths, Setting::Mailbox, NOISE).unwrap());
+    let together = directory(&dir, "together", &BEFORE, &sides);
+    assert_eq!(by_mailbox(&together), Judgement::Passed);
+    let first = directory(&dir, "first", &BEFORE, &sides[..1]);
+    let second = directory(&dir, "second", &BEFORE, &sides[1..]);
+    assert_eq!(by_mailbox(&[first, second].concat()), Judgement::Incomplete);
+}

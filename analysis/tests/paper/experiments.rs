@@ -216,7 +216,7 @@ fn the_exam_keeps_its_sections_beside_another_experiment() {
     assert_unique_labels(&files);
     // The fixture's machine is not that of the exam.
     for name in ["method.tex", "threats.tex"] {
-        assert_eq!(files[name].matches("used the host").count(), 2, "{name}");
+        assert_eq!(files[name].matches("used a machine").count(), 2, "{name}");
     }
 }
 

@@ -250,7 +250,7 @@ fn the_first_of_several_directories_is_named_as_the_source_of_the_numbers() {
         .origin;
     let (first, others) = origin.split_once("for experiments that it lacks").unwrap();
     assert!(
-        first.contains("ours (host ") && others.contains("mine (host "),
+        first.contains("ours (20") && others.contains("mine (20"),
         "{origin}"
     );
 }

@@ -201,7 +201,7 @@ fn a_later_directory_of_a_program_adds_only_new_experiments_and_violations() {
 }
 
 #[test]
-fn an_edited_system_file_is_compared_and_quoted() {
+fn an_old_copy_of_a_system_file_is_compared_but_not_quoted() {
     let dir = tempfile::tempdir().unwrap();
     let side = |flag: &str, sends| {
         let path = program_results(dir.path(), flag, "mine", &[(3, sends)]);
@@ -217,12 +217,10 @@ fn an_edited_system_file_is_compared_and_quoted() {
         .split_whitespace()
         .collect::<Vec<_>>()
         .join(" ");
-    for expected in [
-        "5,500",
-        "“command = ['slow']” (A), “command = ['fast']” (B)",
-    ] {
+    for expected in ["5,500", "the system files of A and B differ"] {
         assert!(text.contains(expected), "{expected} in {text}");
     }
+    assert!(!text.contains("command ="), "{text}");
 }
 
 /// Replaces a text in the rows of a directory. The header stays.

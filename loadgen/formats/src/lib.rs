@@ -8,6 +8,7 @@
 //! | module | subject |
 //! |---|---|
 //! | [`encoding`] | bytes as text |
+//! | [`home`] | paths without the user's home directory |
 //! | `csv_reader` | CSV files as people save them |
 //! | [`workload`] | what clients do and when, and recordings of it |
 //! | [`systems`] | the systems that can be measured, and their guarantees |
@@ -24,6 +25,7 @@
 
 mod csv_reader;
 pub mod encoding;
+pub mod home;
 pub mod places;
 pub mod results;
 pub mod run_table;

@@ -20,6 +20,7 @@ use indicatif::HumanBytes;
 use memchr::memmem;
 use rustix::process::{Pid, Signal, kill_process_group};
 use telegraft_cluster::say;
+use telegraft_formats::results::logins::host_names;
 use telegraft_formats::suite::HostList;
 use telegraft_formats::workload::printable;
 use telegraft_generator::stop::Stop;
@@ -98,7 +99,7 @@ impl Hosts {
     pub(crate) fn from_list(list: &HostList, stop: Stop) -> Arc<Hosts> {
         let mut generators = (0..list.hosts.len()).filter(|host| list.hosts[*host].is_generator);
         let roster = Roster {
-            names: list.hosts.iter().map(|host| host.name.clone()).collect(),
+            names: host_names(list.hosts.iter().map(|host| host.name.as_str())),
             generator: generators.next(),
             extra_generators: generators.collect(),
         };
@@ -142,7 +143,7 @@ impl Hosts {
         } else {
             Some(name.clone())
         };
-        let (mut input, mut output) = login.start(&list.launcher, name, label)?;
+        let (mut input, mut output) = login.start(&list.launcher, &list.hosts[host].name, label)?;
         let copy_timeout =
             LOGIN_TIMEOUT + Duration::from_secs(binary.bytes.len() as u64 / SLOWEST_BYTES_PER_S);
         let system = login.run_with_timeout(LOGIN_TIMEOUT, || {

@@ -73,6 +73,7 @@ pub enum HostError {
 /// The names and the roles of the hosts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Roster {
+    /// The names in messages and results, which have no SSH login.
     pub(crate) names: Vec<String>,
     /// The first generator, which coordinates the runs.
     pub(crate) generator: Option<HostIndex>,

@@ -46,7 +46,7 @@ impl Hosts {
                 roster: self.roster.clone(),
                 own_index,
                 resolved_addresses: if address.is_none() {
-                    resolve(&names[own_index])
+                    resolve(&list.hosts[own_index].name)
                 } else {
                     Vec::new()
                 },

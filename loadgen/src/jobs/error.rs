@@ -66,7 +66,7 @@ pub enum JobError {
     /// The hosts are not ready, or one of them has failed.
     #[error(transparent)]
     Hosts(#[from] HostError),
-    /// A user's program is no longer the build that the earlier runs measured.
+    /// A user's program or the baseline is no longer the build that the earlier runs measured.
     #[error(
         "stopped before {run_id}, because {changed} has changed since the earlier runs, and two builds must not be mixed. \
          The results so far are kept. To measure the new build, repeat the original command with another --out"
@@ -161,9 +161,9 @@ pub enum ResumeError {
         indented_list(.0)
     )]
     OtherEnvironment(Vec<String>),
-    /// The user's program of this system is no longer the build of the finished runs.
+    /// This file or program is no longer the build of the finished runs.
     #[error(
-        "the program of {0} has changed since the finished runs, and two builds must not be mixed. \
+        "{0} has changed since the finished runs, and two builds must not be mixed. \
          Restore the earlier build and resume again, or repeat the original `bench` command with another --out"
     )]
     ProgramChanged(String),
@@ -175,16 +175,10 @@ pub enum ResumeError {
     OtherSystem(String),
     /// A system file is not the one that the suite was begun with.
     #[error(
-        "{} has changed since the suite began, so the runs would not be comparable. {} is the original",
-        given.display(),
-        copy.display()
+        "{} has changed since the suite began, so the runs would not be comparable. Restore its text, or start a new suite",
+        .0.display()
     )]
-    SystemFileChanged {
-        /// The file now.
-        given: PathBuf,
-        /// Its copy in the result directory.
-        copy: PathBuf,
-    },
+    SystemFileChanged(PathBuf),
     /// A recording is not the one that the suite was begun with.
     #[error(
         "{} has changed since the suite began, so the runs would not be comparable. Restore the original, or start a new suite",

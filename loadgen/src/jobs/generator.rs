@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use telegraft_formats::results::{BuildInfo, ResultDir, ResultsError, Testbed};
 use telegraft_formats::suite;
-use telegraft_formats::suite::{Overrides, Suite};
+use telegraft_formats::suite::{JobOptions, Overrides, Suite};
 use telegraft_formats::workload::Arrival;
 use telegraft_formats::workload::trace::SetUp;
 use telegraft_generator::engine::Stop;
@@ -106,7 +106,8 @@ impl JobContext {
         let task = Task {
             work,
             systems: systems.map(|system| system.name().to_owned()).collect(),
-            suite: suite.map(|suite| self.suite_text(&suite)),
+            suite: suite
+                .map(|suite| suite::stored_text(&suite, &JobOptions::default(), &self.nonce)),
             testbed: self.machines.testbed().cloned(),
             nonce: self.nonce.clone(),
             is_in_memory: self.is_in_memory,
@@ -152,8 +153,7 @@ impl JobContext {
 /// remote path of each recording and of its set-up.
 fn use_remote_recording_paths(suite: &mut Suite) -> Vec<RecordingUpload> {
     let mut uploads: Vec<RecordingUpload> = Vec::new();
-    let also_workloads = suite.also.iter_mut().flat_map(|part| &mut part.workloads);
-    for workload in suite.workloads.iter_mut().chain(also_workloads) {
+    for workload in suite.all_workloads_mut() {
         if let Arrival::Trace { file, .. } = &mut workload.arrival {
             let earlier_index = uploads.iter().position(|upload| upload.local_path == *file);
             let nth = earlier_index.unwrap_or(uploads.len());

@@ -11,7 +11,7 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::say;
 use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
 use telegraft_formats::results::{BuildInfo, Environment, ResultDir, ResultsError, Testbed};
-use telegraft_formats::suite::{HostList, JobOptions, Suite, stored_text};
+use telegraft_formats::suite::{self, HostList, JobOptions, Suite};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::counted;
 use telegraft_generator::driver;
@@ -59,7 +59,7 @@ pub(crate) struct JobContext {
     pub(crate) nonce: String,
     /// Whether replicas have their data on a tmpfs.
     pub(crate) is_in_memory: bool,
-    /// The build of each user's program in its latest cluster on this machine.
+    /// The build of each user's program on this machine. That of Telegraft is the baseline's.
     pub(super) builds: Arc<Mutex<BTreeMap<System, Build>>>,
     pub(crate) stop: Stop,
     pub(crate) quiet: bool,
@@ -122,9 +122,9 @@ impl JobContext {
         Ok(probed)
     }
 
-    /// Returns the text of `suite.toml` for a suite that needs no options of the job.
-    pub(crate) fn suite_text(&self, suite: &Suite) -> String {
-        stored_text(suite, &JobOptions::default(), &self.nonce)
+    /// Writes `suite.toml` for a suite that needs no options of the job.
+    pub(crate) fn store_suite(&self, suite: &Suite) -> Result<(), ResultsError> {
+        suite::store(suite, &JobOptions::default(), &self.nonce, &self.results)
     }
 
     /// Writes `environment.json`, and `hosts.json` if there are hosts.

@@ -3,7 +3,7 @@
 //! - `run/` has the steps of one run, and `pilot/` calibrates its warm-up and duration.
 //! - `machines.rs` starts clusters, and `generator.rs` delegates runs to the generator's host.
 //! - `goals.rs` evaluates SLOs, and `recordings.rs` protects the replayed files.
-//! - `system_files.rs` checks a user's program, and `program_files.rs` notices if it is rebuilt.
+//! - `system_files.rs` checks a user's program, and `program_files/` notices if it changes.
 //! - This file creates the result directory, and the nonce that makes a job's names unique.
 
 pub mod bench;

@@ -9,9 +9,10 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::say;
+use telegraft_formats::home;
 use telegraft_formats::results::{ResultDir, ResultsError};
 use telegraft_formats::suite::SuiteError;
-use telegraft_formats::workload::trace::SetUp;
+use telegraft_formats::workload::trace::{SetUp, is_recording};
 use telegraft_formats::workload::{Arrival, Workload};
 use telegraft_generator::plan::Replay;
 
@@ -27,8 +28,8 @@ fn replayed_file(workload: &Workload) -> Option<&Path> {
     }
 }
 
-/// Refuses to write a recording or its set-up over a file that one of the workloads replays, over a
-/// workload, suite or system file, and over anything but a regular file.
+/// Refuses to write a recording or its set-up over a file that one of the workloads replays, and over
+/// anything but an earlier recording or an empty file.
 pub(super) fn check_record<'a>(
     record: Option<&Path>,
     workloads: impl IntoIterator<Item = &'a Workload>,
@@ -38,8 +39,11 @@ pub(super) fn check_record<'a>(
     };
     let recordings: BTreeSet<&Path> = workloads.into_iter().filter_map(replayed_file).collect();
     let replayed: Vec<PathBuf> = recordings.into_iter().flat_map(with_set_up).collect();
-    let mut written = with_set_up(record).into_iter();
-    match written.find_map(|file| protected_content(&file, &replayed)) {
+    // A recording's set-up is replaced with it, even if it is damaged.
+    let is_set_up = || record.is_file() && is_recording(record) || SetUp::read_for(record).is_ok();
+    let protected = protected_content(record, &replayed, "recording", || is_recording(record))
+        .or_else(|| protected_content(&SetUp::path_for(record), &replayed, "set-up", is_set_up));
+    match protected {
         None => Ok(()),
         Some(what) => Err(SuiteError::Override(format!(
             "--record {} would replace {what}: name another file",
@@ -52,8 +56,13 @@ fn with_set_up(recording: &Path) -> [PathBuf; 2] {
     [recording.to_owned(), SetUp::path_for(recording)]
 }
 
-/// Describes what is at `path`, if `--record` must not replace it.
-fn protected_content(path: &Path, replayed: &[PathBuf]) -> Option<String> {
+/// Describes what is at `path`, if `--record` must not replace it by a file of this `kind`.
+fn protected_content(
+    path: &Path,
+    replayed: &[PathBuf],
+    kind: &str,
+    is_of_kind: impl FnOnce() -> bool,
+) -> Option<String> {
     let existing = fs::metadata(path).ok()?;
     let is_same = |file: &&PathBuf| {
         fs::metadata(file)
@@ -61,15 +70,12 @@ fn protected_content(path: &Path, replayed: &[PathBuf]) -> Option<String> {
     };
     if let Some(file) = replayed.iter().find(is_same) {
         Some(format!("{}, which this run replays", file.display()))
-    } else if path
-        .extension()
-        .is_some_and(|extension| extension == "toml")
-    {
-        Some("a configuration file".to_owned())
-    } else if existing.is_file() {
-        None
-    } else {
+    } else if !existing.is_file() {
         Some(format!("{}, which is not a regular file", path.display()))
+    } else if existing.len() > 0 && !is_of_kind() {
+        Some(format!("{}, which is not a {kind}", path.display()))
+    } else {
+        None
     }
 }
 
@@ -79,7 +85,7 @@ pub(super) struct Replayed(Vec<HashedFile>);
 
 #[derive(Debug, Serialize, Deserialize)]
 struct HashedFile {
-    file: String,
+    file: PathBuf,
     xxh3: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     set_up_xxh3: Option<String>,
@@ -101,12 +107,11 @@ impl Replayed {
             else {
                 continue;
             };
-            let file = file.display().to_string();
-            let known = files.iter().position(|known| known.file == file);
+            let known = files.iter().position(|known| known.file == *file);
             let index = known.unwrap_or(files.len());
             if known.is_none() {
                 files.push(HashedFile {
-                    file,
+                    file: file.clone(),
                     xxh3: format!("{:016x}", replay.trace.hash),
                     set_up_xxh3: replay.set_up_hash().map(|hash| format!("{hash:016x}")),
                     spread_in: BTreeSet::new(),
@@ -125,11 +130,14 @@ impl Replayed {
     }
 
     /// Writes the hashes, if there are any.
-    pub(super) fn write(&self, results: &ResultDir) -> Result<(), ResultsError> {
+    pub(super) fn write(mut self, results: &ResultDir) -> Result<(), ResultsError> {
         if self.0.is_empty() {
             return Ok(());
         }
-        results.write_json(FILE, self)
+        for hashed in &mut self.0 {
+            hashed.file = home::stored_path(&hashed.file, results.path());
+        }
+        results.write_json(FILE, &self)
     }
 
     /// Checks that the suite in `directory` was begun with the same contents and set-ups. The files
@@ -137,7 +145,7 @@ impl Replayed {
     pub(super) fn check(&self, directory: &Path) -> Result<(), ResumeError> {
         let before = Replayed::read(directory)?;
         for current in &self.0 {
-            let file = &current.file;
+            let file = current.file.display();
             if before.is_empty() {
                 say!(
                     "warning: the results do not say whether {file} has changed since the suite began"
@@ -163,7 +171,7 @@ impl HashedFile {
     /// Returns the path of the recording or of its set-up, if it differs from those `before`.
     /// Results that list no files had no set-up.
     fn changed_path(&self, before: &[HashedFile]) -> Option<PathBuf> {
-        let path = PathBuf::from(&self.file);
+        let path = self.file.clone();
         let mut set_ups: Vec<Option<&String>> = before
             .iter()
             .filter(|earlier| earlier.xxh3 == self.xxh3)

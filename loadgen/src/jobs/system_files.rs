@@ -1,18 +1,18 @@
-//! What the jobs do with system files: they check the program before any load, and keep a copy of
-//! the file.
+//! What the jobs do with system files: they check the program before any load, and record which
+//! file and build they measure.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
+use std::io::ErrorKind;
 use std::path::Path;
 
 use telegraft_cluster::say;
 use telegraft_formats::results::cause::{DELAYED_ACK, DELAYED_ACK_ADVICE};
-use telegraft_formats::results::{Measurement, ResultDir, ResultsError, RunLine};
-use telegraft_formats::systems::{System, SystemFile};
+use telegraft_formats::results::{Measurement, ResultDir, ResultsError, RunLine, SystemRecord};
+use telegraft_formats::systems::System;
 use telegraft_formats::workload::counted;
 use telegraft_generator::engine::Stop;
 
-use super::program_files::{Build, ProgramFiles};
+use super::program_files::{Build, Change};
 use super::run::RunError;
 use super::{JobContext, JobError, ResumeError};
 use crate::check::interface::{self, PeerLinks};
@@ -49,16 +49,30 @@ pub(super) async fn check(
     )))
 }
 
-/// Copies the files of these systems into the result directory.
-pub(super) fn copy(systems: &[System], results: &ResultDir) -> Result<(), ResultsError> {
+/// Identifies the files of these systems in the result directory.
+pub(super) fn record(systems: &[System], results: &ResultDir) -> Result<(), ResultsError> {
     for file in systems.iter().filter_map(|system| system.file()) {
-        results.write(&SystemFile::copy_name(&file.name), file.text.as_bytes())?;
+        results.write_system(&SystemRecord::new(file))?;
     }
     Ok(())
 }
 
+/// Adds the files of a program's first cluster to the record of its system.
+pub(super) fn record_build(
+    system: System,
+    build: &Build,
+    results: &ResultDir,
+) -> Result<(), ResultsError> {
+    let Some(file) = system.file() else {
+        return Ok(());
+    };
+    let mut record = SystemRecord::new(file);
+    record.program_files = Some(build.record(file));
+    results.write_system(&record)
+}
+
 /// Returns the `program_hash` of each system's `finished` runs, by the name of the system.
-pub(super) fn recorded_hashes(
+fn recorded_hashes(
     results: &ResultDir,
     finished: &BTreeSet<String>,
 ) -> Result<BTreeMap<String, u32>, ResultsError> {
@@ -73,51 +87,59 @@ pub(super) fn recorded_hashes(
     Ok(hashes)
 }
 
-/// Whether a user's program is no longer the build with this `hash`. It does not start the program.
-pub(super) async fn has_changed(system: System, hash: u32) -> bool {
-    let Some(file) = system.file() else {
-        return false;
-    };
-    let files = ProgramFiles::find(file);
-    !blocking(move || files.may_have_hash(hash)).await
+/// The build that the finished runs of each user's program have measured, or what has changed since.
+pub(super) type RecordedBuilds = BTreeMap<System, Result<Build, Change>>;
+
+/// Compares the programs with those of the `finished` runs, without starting them.
+pub(super) async fn recorded_builds(
+    results: &ResultDir,
+    systems: &[System],
+    finished: &BTreeSet<String>,
+) -> Result<RecordedBuilds, ResultsError> {
+    let hashes = recorded_hashes(results, finished)?;
+    let mut builds = BTreeMap::new();
+    for &system in systems {
+        let (Some(file), Some(&hash)) = (system.file(), hashes.get(system.name())) else {
+            continue;
+        };
+        let record = results.read_system(&file.name)?;
+        let build = blocking(
+            move || match record.and_then(|record| record.program_files) {
+                Some(files) => Build::recorded(file, &files, hash),
+                None => Build::with_hash(file, hash),
+            },
+        );
+        builds.insert(system, build.await);
+    }
+    Ok(builds)
 }
 
 /// Makes a resumed suite expect the builds that its finished runs have measured. Warns of a modified
-/// file that their hash does not cover.
-pub(super) fn expect_recorded_builds(
-    context: &JobContext,
-    systems: &[System],
-    finished: &BTreeSet<String>,
-) -> Result<(), ResultsError> {
-    let hashes = recorded_hashes(&context.results, finished)?;
+/// file that these do not cover.
+pub(super) fn expect_builds(context: &JobContext, systems: &[System], mut builds: RecordedBuilds) {
     for &system in systems {
         let Some(file) = system.file() else {
             continue;
         };
-        let hash = hashes.get(&file.name);
-        if let Some(&hash) = hash {
-            lock(&context.builds).insert(system, Build::recorded(hash));
-        }
-        let hashed_files = ProgramFiles::find(file);
-        let is_hashed = |path: &Path| hash.is_some() && hashed_files.contains(path);
-        let copy = context
-            .results
-            .path()
-            .join(SystemFile::copy_name(&file.name));
-        if let Some(path) = file_newer_than(file, &copy, is_hashed) {
+        let build = builds.remove(&system).and_then(Result::ok);
+        let is_hashed = |path: &Path| build.as_ref().is_some_and(|build| build.contains(path));
+        let record = context.results.system_path(&file.name);
+        if let Some(path) = file_newer_than(file, &record, is_hashed) {
             say!(
                 "warning: {path} was modified after the suite began. The report pools the earlier runs with the new ones, \
                  so start a new suite if the change affects performance."
             );
         }
+        if let Some(build) = build {
+            lock(&context.builds).insert(system, build);
+        }
     }
-    Ok(())
 }
 
-/// Returns the systems with the `names` that the suite in `directory` lists. Each that is not built
+/// Returns the systems with the `names` that the suite in `results` lists. Each that is not built
 /// in must be among the `given` ones, and its system file must be unchanged.
 pub(super) fn resumed(
-    directory: &Path,
+    results: &ResultDir,
     names: &[&str],
     given: &[System],
 ) -> Result<Vec<System>, ResumeError> {
@@ -131,11 +153,11 @@ pub(super) fn resumed(
         let mut files = given.iter().filter_map(|system| system.file());
         let file = files.find(|file| file.name == *name);
         let file = file.ok_or_else(|| ResumeError::NoSystemFile((*name).to_owned()))?;
-        let copy = directory.join(SystemFile::copy_name(name));
-        let before = fs::read_to_string(&copy).map_err(ResultsError::io("read", &copy))?;
-        if before != file.text {
-            let given = file.path.clone();
-            return Err(ResumeError::SystemFileChanged { given, copy });
+        let record = results.read_system(name)?.ok_or_else(|| {
+            ResultsError::io("read", &results.system_path(name))(ErrorKind::NotFound.into())
+        })?;
+        if record.xxh3 != SystemRecord::new(file).xxh3 {
+            return Err(ResumeError::SystemFileChanged(file.path.clone()));
         }
         Ok(System::File(file))
     };

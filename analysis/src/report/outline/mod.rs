@@ -99,8 +99,17 @@ impl Outline {
         arguments: &Arguments,
         percentiles: &[Percentile],
     ) -> Result<Outline, AnalysisError> {
+        Outline::read_with(arguments, percentiles, |directories| directories)
+    }
+
+    /// Like [`read`](Self::read), but lets `prepare` change the directories first.
+    pub(crate) fn read_with(
+        arguments: &Arguments,
+        percentiles: &[Percentile],
+        prepare: fn(Directories) -> Directories,
+    ) -> Result<Outline, AnalysisError> {
         check_count(names::check(&arguments.named)?)?;
-        let directories = Directories::read(&arguments.paths)?;
+        let directories = prepare(Directories::read(&arguments.paths)?);
         let spare = (directories.len() > 1).then(|| directories.clone());
         let whole = directories.gather().with_percentiles(percentiles);
         let whole = Arc::new(whole.with_names(&arguments.named));

@@ -60,8 +60,7 @@ fn machines(data: &Data) -> Option<String> {
         let machine = match &source.testbed {
             Some(testbed) => hosts::one_line_description(testbed),
             None => format!(
-                "the host “{}” ({}, {}) with Telegraft {}",
-                environment.host,
+                "a machine ({}, {}) with Telegraft {}",
                 describe_cpu(environment),
                 environment.file_system,
                 environment.version
@@ -84,10 +83,7 @@ fn machines(data: &Data) -> Option<String> {
 /// Names the result directories, so that nobody takes another's measurements for their own.
 pub(super) fn origin(data: &Data, has_experiments: bool) -> String {
     let named = |source: &Source| match &source.environment {
-        Some(environment) => format!(
-            "{} (host “{}”, {})",
-            source.name, environment.host, environment.started_at
-        ),
+        Some(environment) => format!("{} ({})", source.name, environment.started_at),
         None => source.name.clone(),
     };
     let names: Vec<String> = data.sources.iter().map(named).collect();
@@ -160,7 +156,7 @@ pub(super) fn method(
     ] {
         let name: &str = id.into();
         if let Some(table) = document.table(id) {
-            let mut table = table.clone();
+            let mut table = without_identities(table.clone());
             if id == TableId::Environment && has_experiments {
                 shorten_environment(&mut table, context.data);
             }
@@ -182,6 +178,13 @@ pub(super) fn method(
     let origin = origin(context.data, has_experiments) + &versions;
     let machines = machines(context.data).filter(|_| has_experiments);
     paragraphs.concat() + &paragraph(&Text::plain(present([Some(origin), machines]).join(" ")))
+}
+
+/// Removes the name of the machine and the addresses of hosts, which may reveal the author to a
+/// reviewer.
+fn without_identities(mut table: Table) -> Table {
+    table.rows.retain(|row| row[0] != Cell::text("host"));
+    table.without_columns(|column, _| column.key == "address")
 }
 
 /// Shortens the rows that have another value for each of several directories. The [`origin`] has the

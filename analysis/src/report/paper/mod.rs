@@ -33,6 +33,7 @@ use rayon::prelude::*;
 use telegraft_formats::results::Percentile;
 
 use crate::input::arguments::Arguments;
+use crate::input::gather::Directories;
 use crate::lists::{capitalized, present, text_if};
 use crate::report::outline::{EntryKind, Outline, Part, PartReport, main_system_context, names};
 use crate::report::output::table::latex::escape::escape;
@@ -85,7 +86,8 @@ pub fn write_paper(
         paths,
         ..arguments.clone()
     };
-    let outline = Outline::read(&results_only, percentiles)?;
+    // A host's name may reveal the author to a reviewer.
+    let outline = Outline::read_with(&results_only, percentiles, Directories::with_numbered_hosts)?;
     let data = &*outline.whole;
     data.check_readable()?;
     let union = experiments::union(&outline);

@@ -1,5 +1,7 @@
 //! Writes the command lines that reports and errors suggest.
 
+use telegraft_formats::home;
+
 use super::dataset::as_argument;
 use super::{Filter, PlotLayout, Query, TableLayout};
 use crate::lists::{join_non_empty, text_if};
@@ -42,7 +44,7 @@ pub(super) fn where_options(filters: &[Filter]) -> String {
 
 fn line(command: &str, inputs: &[String], layout: &[String], query: &Query) -> String {
     let mut parts = vec![format!("telegraft {command}")];
-    parts.extend(inputs.iter().map(|input| shell_word(input)));
+    parts.extend(inputs.iter().map(|input| path_word(input)));
     parts.extend_from_slice(layout);
     parts.push(where_options(&query.filters));
     if let Some(reference) = &query.relative_to {
@@ -50,6 +52,18 @@ fn line(command: &str, inputs: &[String], layout: &[String], query: &Query) -> S
     }
     parts.push(text_if(query.without_intervals, "--no-ci"));
     join_non_empty(parts, " ")
+}
+
+/// Like [`shell_word`], but lets the shell fill in the home directory, also in `NAME=FILE,FILE`.
+fn path_word(word: &str) -> String {
+    let hidden = home::hide(word);
+    if hidden == word || word.contains('~') {
+        return shell_word(word);
+    }
+    let parts = hidden
+        .split('~')
+        .map(|part| text_if(!part.is_empty(), shell_word(part)));
+    parts.collect::<Vec<_>>().join("\"$HOME\"")
 }
 
 fn list_option(name: &str, values: &[String]) -> String {

@@ -54,6 +54,9 @@ pub(crate) fn section(context: &Context<'_>) -> Section {
         if !options.is_empty() {
             section.paragraph(Text::parse(SYSTEM_FILES));
         }
+        if !source.recordings.is_empty() {
+            section.paragraph(Text::parse(RECORDINGS));
+        }
         section.paragraph(Text::parse(preface(source, &runs)));
         let hosts = text_if(source.testbed.is_some(), " --hosts HOSTS");
         section.code(
@@ -96,8 +99,10 @@ fn build_description(source: &Source) -> String {
 
 /// The text before a command with system files.
 const SYSTEM_FILES: &str = "\
-The result directory has a copy of each system file, but not its program. Review the file's command, and put the file \
-in that program's directory.";
+The command needs each program and its system file, whose name may differ.";
+
+/// The text before a command that replays files.
+const RECORDINGS: &str = "The command needs each replayed file in the directory of suite.toml.";
 
 /// Returns the options that name the systems of a directory, if one of them has a system file.
 fn system_options(runs: &[&Run]) -> String {
@@ -110,7 +115,7 @@ fn system_options(runs: &[&Run]) -> String {
         distinct(names.map(|name| name.replace(|c| !is_plain(c), "_")))
     });
     let options = files.iter();
-    let options = options.map(|name| format!(" --system-file system-{name}.toml"));
+    let options = options.map(|name| format!(" --system-file {name}.toml"));
     let mut options: String = options.collect();
     if !files.is_empty() && !built_in.is_empty() {
         options += &format!(" --systems {}", built_in.join(","));

@@ -16,6 +16,7 @@ use super::lock::DirectoryLock;
 use super::rows::{ClusterRow, EventRow, IntervalRow, ProbeRow, RunLine, RunRow, StageRow};
 use super::table::{self, Row, Rows};
 use super::{SCHEMA_VERSION, is_mac_companion, read, utc};
+use crate::home;
 
 /// The most directories of one suite that can be created in one second.
 const MAX_DIRECTORIES_PER_SECOND: u32 = 100;
@@ -122,7 +123,7 @@ impl ResultDir {
     /// # Errors
     /// The file cannot be written.
     pub fn write_suite(&self, toml: &str) -> Result<(), ResultsError> {
-        self.write("suite.toml", toml.as_bytes())
+        self.write("suite.toml", home::hide(toml).as_bytes())
     }
 
     /// Writes `environment.json`.
@@ -325,7 +326,7 @@ impl ResultDir {
         })
     }
 
-    /// Replaces a JSON file.
+    /// Replaces a JSON file. Like all result files, it has `~` for the home directory.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -333,7 +334,7 @@ impl ResultDir {
         let mut text =
             serde_json::to_string_pretty(value).expect("numbers and text are always JSON");
         text.push('\n');
-        self.write(file, text.as_bytes())
+        self.write(file, home::hide(&text).as_bytes())
     }
 
     /// Appends the rows of one run to a file that only some directories have, such as

@@ -17,6 +17,7 @@
 //! | `latencies.rs` | compact histograms |
 //! | `environment.rs`, `disk.rs`, `later.rs`, `memory.rs`, `hosts.rs` | the machines and the build |
 //! | `resume.rs`, `unfinished.rs` | an interrupted suite's directory |
+//! | `system_record.rs`, `logins.rs` | what is stored of a system file, and of a host's name |
 //! | `lock.rs` | one writer per directory |
 //! | `error.rs` | errors |
 //! | `utc.rs` | times as text |
@@ -33,6 +34,7 @@ mod keywords;
 mod latencies;
 mod later;
 mod lock;
+pub mod logins;
 mod memory;
 mod percentile;
 mod read;
@@ -42,6 +44,7 @@ mod sanity;
 pub mod searches;
 pub mod slo;
 pub mod stress;
+mod system_record;
 mod table;
 mod unfinished;
 pub mod utc;
@@ -73,6 +76,7 @@ pub use rows::{
 };
 pub use rows::{FailureKind, FailureRow, FaultRow, PositionRow, Steadiness};
 pub use sanity::SanityCheck;
+pub use system_record::SystemRecord;
 pub use table::{BadValue, Row, Rows};
 pub use wording::{NOTHING, SettingValue};
 

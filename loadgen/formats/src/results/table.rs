@@ -9,6 +9,7 @@ use serde::{Serialize, forward_to_deserialize_any};
 
 use super::error::{Problem, ResultsError};
 use super::sanity::SanityCheck;
+use crate::home;
 
 /// A row of a CSV file. Its fields are the file's columns.
 pub trait Row: Serialize + DeserializeOwned {
@@ -176,7 +177,9 @@ pub(super) fn append<T: Row>(directory: &Path, rows: &[T]) -> Result<(), Results
         })?;
     }
     let bytes = writer.into_inner().expect("a vector takes every byte");
-    file.write_all(&bytes)
+    // The reason for a failure may have paths.
+    let text = home::hide(&String::from_utf8_lossy(&bytes));
+    file.write_all(text.as_bytes())
         .and_then(|()| file.sync_all())
         .map_err(|error| {
             // Cut off the partial write, so that later rows do not follow half a line.

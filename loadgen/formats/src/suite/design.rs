@@ -147,6 +147,12 @@ impl Suite {
         self.workloads.iter().chain(in_parts)
     }
 
+    /// Returns the workloads of the suite and of its parts, to change them.
+    pub fn all_workloads_mut(&mut self) -> impl Iterator<Item = &mut Workload> {
+        let in_parts = self.also.iter_mut().flat_map(|part| &mut part.workloads);
+        self.workloads.iter_mut().chain(in_parts)
+    }
+
     /// Turns TLS on wherever the suite does not mention it.
     pub fn use_tls_by_default(&mut self) {
         let part_sweeps = self.also.iter_mut().map(|part| &mut part.sweep);

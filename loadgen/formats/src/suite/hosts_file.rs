@@ -6,6 +6,7 @@ use std::path::Path;
 use super::SuiteError;
 use super::document::{Invalid, Item, Table};
 use super::source::Source;
+use crate::home;
 use crate::systems::template::placeholders;
 
 const KEYS: [&str; 4] = ["data_dir", "base_port", "launcher", "host"];
@@ -74,7 +75,7 @@ impl HostList {
     /// # Errors
     /// The error, with its file and line.
     pub fn load(names_or_path: &str, insecure: bool) -> Result<HostList, SuiteError> {
-        let quoted = shlex::try_quote(names_or_path).unwrap_or_else(|_| names_or_path.into());
+        let quoted = home::shell_word(Path::new(names_or_path));
         let mut list = HostList {
             options: format!(
                 "--hosts {quoted}{}",

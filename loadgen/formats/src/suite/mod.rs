@@ -62,7 +62,7 @@ pub use system_file::load_system;
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
-pub use write::{stored_fields, stored_text};
+pub use write::{store, stored_fields, stored_text};
 
 use crate::settings::Setting;
 use crate::systems::System;

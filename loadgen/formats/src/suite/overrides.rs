@@ -305,7 +305,10 @@ pub(super) fn replay_workload(file: &Path) -> Result<Workload, SuiteError> {
     }
     Ok(Workload {
         name,
-        description: format!("Replay of {}", file.display()),
+        description: format!(
+            "Replay of {}",
+            file.file_name().unwrap_or_default().display()
+        ),
         consistency: Consistency::default(),
         targets: Targets::default(),
         transport: Transport::default(),

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use super::fields::word_value;
 use super::{Conditions, JobOptions, Part, Suite, Sweep};
+use crate::home;
+use crate::results::{ResultDir, ResultsError};
 use crate::settings::{Setting, Value};
 use crate::systems::System;
 use crate::workload::trace::Selection;
@@ -87,6 +89,25 @@ pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
         }
     }
     out.0
+}
+
+/// Writes `suite.toml` into a result directory, with the paths of recordings as seen from there.
+///
+/// # Errors
+/// The file cannot be written.
+pub fn store(
+    suite: &Suite,
+    options: &JobOptions,
+    nonce: &str,
+    results: &ResultDir,
+) -> Result<(), ResultsError> {
+    let mut suite = suite.clone();
+    for workload in suite.all_workloads_mut() {
+        if let Arrival::Trace { file, .. } = &mut workload.arrival {
+            *file = home::stored_path(file, results.path());
+        }
+    }
+    results.write_suite(&stored_text(&suite, options, nonce))
 }
 
 /// Returns each key that `suite.toml` stores for a workload, such as `population.users`, with its

@@ -8,6 +8,7 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 
 use super::{Promise, Promises};
+use crate::home;
 use crate::workload::{Transport, Workload};
 
 /// The optional API features that a system file may list in `has`, each with its [`Promise`].
@@ -70,16 +71,9 @@ impl SystemFile {
     /// The placeholders of `peer`.
     pub const IN_PEER: [&str; 3] = ["id", "address", "url"];
 
-    /// Returns the file name under which a result directory keeps a copy of the system file.
-    pub fn copy_name(name: &str) -> String {
-        format!("system-{name}.toml")
-    }
-
     /// Returns `--system-file` with this file's path, quoted for a shell.
     pub fn option(&self) -> String {
-        let path = self.path.to_string_lossy();
-        let quoted = shlex::try_quote(&path).unwrap_or_else(|_| path.clone());
-        format!("--system-file {quoted}")
+        format!("--system-file {}", home::shell_word(&self.path))
     }
 
     /// Returns what the program promises.

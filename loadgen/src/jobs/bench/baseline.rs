@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Job;
 use crate::jobs::JobError;
-use crate::jobs::program_files::hash_content;
+use crate::jobs::program_files::{Build, hash_content};
 use crate::jobs::run::PlannedRun;
 
 const BASELINE: Value = Value::Word("baseline");
@@ -93,6 +93,19 @@ pub(super) async fn find(job: &Job, runs: &[PlannedRun]) -> Result<Option<Instal
         return Err(SuiteError::Override(why).into());
     }
     Ok(Some(installed))
+}
+
+/// Returns the build that [`find`] has identified.
+pub(super) fn build(baseline: &Installed) -> Build {
+    let version = baseline.version.trim_suffix(SAME_BUILD);
+    let hash = version
+        .rsplit('+')
+        .next()
+        .and_then(|hash| u64::from_str_radix(hash, 16).ok());
+    Build::of_binary(
+        &baseline.binary,
+        hash.expect("the version ends with a hash"),
+    )
 }
 
 pub(super) fn unusable(binary: &Path, why: impl ToString) -> JobError {

@@ -35,11 +35,9 @@ pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<PreparedSuite, J
     pilots::calibrate(&mut plan, &context, &installed).await?;
     checks::warn_of_fault_schedules(&plan.runs);
 
-    system_files::copy(&plan.suite.systems, &context.results)?;
+    system_files::record(&plan.suite.systems, &context.results)?;
     plan.replayed().write(&context.results)?;
-    context
-        .results
-        .write_suite(&plan.suite_text(&context.nonce))?;
+    plan.store_suite(&context.nonce, &context.results)?;
     context.record(&probed)?;
     Ok(PreparedSuite {
         plan,

@@ -142,7 +142,7 @@ pub struct SuiteTotals {
     pub lost_host: Option<String>,
     /// Whether a run has filled the disk, which has interrupted the suite: exit code 1.
     pub has_full_disk: bool,
-    /// Whether a user's program has changed, which has interrupted the suite: exit code 1.
+    /// Whether a user's program or the baseline has changed, which has interrupted the suite: exit code 1.
     pub has_changed_program: bool,
     /// Lines for the terminal that the report does not have, such as findings of audits.
     pub notes: Vec<String>,

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use telegraft_formats::results::DelayBy;
+use telegraft_formats::results::{ResultDir, ResultsError};
 use telegraft_formats::suite::{self, JobOptions, OpenedSuite, Suite, SuiteError, interleave};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::{Fault, Targets, Workload};
@@ -139,9 +140,9 @@ impl Plan {
         Ok(text)
     }
 
-    /// Returns the text of `suite.toml`, from which a resume makes the same plan.
-    pub(super) fn suite_text(&self, nonce: &str) -> String {
-        suite::stored_text(&self.shortest_suite(), &self.options, nonce)
+    /// Writes `suite.toml`, from which a resume makes the same plan.
+    pub(super) fn store_suite(&self, nonce: &str, results: &ResultDir) -> Result<(), ResultsError> {
+        suite::store(&self.shortest_suite(), &self.options, nonce, results)
     }
 
     /// Returns the suite without the trials that a precision may add.

@@ -21,8 +21,8 @@ use super::{Job, SuiteTotals, stress};
 use crate::jobs::generator::Delegation;
 use crate::jobs::run::{PlannedRun, RunResult};
 use crate::jobs::stress::StressRun;
-use crate::jobs::{JobContext, JobError, Progress, RunDurations, system_files};
-use crate::threads::lock;
+use crate::jobs::{JobContext, JobError, Progress, RunDurations};
+use crate::threads::{blocking, lock};
 
 /// The file in which the generator's host records operations, below the result directory.
 const RECORDING: &str = "latency/recording.csv";
@@ -145,13 +145,13 @@ async fn check_build(run: &StressRun, context: &JobContext) -> Result<(), JobErr
     let earlier = lock(&context.builds)
         .iter()
         .find(|(system, _)| system.name() == run.system)
-        .map(|(system, build)| (*system, build.hash));
-    if let Some((system, hash)) = earlier
-        && system_files::has_changed(system, hash).await
+        .map(|(_, build)| build.clone());
+    if let Some(mut build) = earlier
+        && let Err(change) = blocking(move || build.verify()).await
     {
         return Err(JobError::ProgramChanged {
             run_id: run.run_id.clone(),
-            changed: format!("the program of {system}"),
+            changed: change.describe(&run.system),
         });
     }
     Ok(())

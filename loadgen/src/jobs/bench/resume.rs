@@ -19,6 +19,7 @@ use super::leftovers::Leftovers;
 use super::plan::Plan;
 use super::prepared::PreparedSuite;
 use super::{Job, SUITE_FILE, baseline, checks, failures, lengths, programs, reuse};
+use crate::jobs::system_files::RecordedBuilds;
 use crate::jobs::{JobContext, JobError, Machines, ResumeError, system_files};
 
 /// Plans the suite that `directory` has stored, and clears the leftovers of its missing runs. The
@@ -39,6 +40,9 @@ pub(super) async fn interrupted_suite(
     let mut opened = suite::open(&directory.join(SUITE_FILE).to_string_lossy(), &overrides)?;
     let is_built_in = false;
     opened.suite.fit_cpus(job.hosts.is_some(), is_built_in)?;
+    for workload in opened.suite.all_workloads_mut() {
+        workload.selection.trusts_names = true;
+    }
     let mut plan = Plan::new(job, opened)?;
     plan.replayed().check(directory).map_err(resume_error)?;
     let baseline = baseline::find(job, &plan.runs).await?;
@@ -46,7 +50,9 @@ pub(super) async fn interrupted_suite(
     lengths::fit_to_recordings(&mut plan, &job.overrides)?;
 
     let stored = StoredRuns::read(directory, &mut plan, job).map_err(resume_error)?;
-    check_comparability(&plan, job, &stored.results)
+    let builds =
+        system_files::recorded_builds(&stored.results, &user_systems, &plan.finished).await?;
+    check_comparability(&plan, job, &stored.results, &builds)
         .await
         .map_err(resume_error)?;
     // This includes the runs that `programs::prepare` skips.
@@ -64,7 +70,7 @@ pub(super) async fn interrupted_suite(
     let mut context = JobContext::new(machines, results, nonce, stop.clone(), job.quiet);
     if !missing.is_empty() {
         if !plan.finished.is_empty() {
-            system_files::expect_recorded_builds(&context, &user_systems, &plan.finished)?;
+            system_files::expect_builds(&context, &user_systems, builds);
         }
         installed.extend(baseline);
         let probed = context.probe(&job.build, plan.measured_time()).await?;
@@ -123,7 +129,7 @@ fn read_stored_suite(
         .into_iter()
         .flatten()
         .filter_map(|name| name.as_str());
-    let systems = system_files::resumed(directory, &names.collect::<Vec<_>>(), user_systems)?;
+    let systems = system_files::resumed(&results, &names.collect::<Vec<_>>(), user_systems)?;
     let overrides = Overrides {
         systems: if user_systems.is_empty() {
             None
@@ -140,14 +146,12 @@ async fn check_comparability(
     plan: &Plan,
     job: &Job,
     results: &ResultDir,
+    builds: &RecordedBuilds,
 ) -> Result<(), ResumeError> {
     if plan.finished.is_empty() || plan.ids_left().is_empty() {
         return Ok(());
     }
-    let checked = match check_environment(job, results) {
-        Ok(()) => check_user_builds(plan, results).await,
-        refused => refused,
-    };
+    let checked = check_environment(job, results).and_then(|()| check_user_builds(plan, builds));
     // With a precision, the plan also has runs that may never be needed.
     if checked.is_err()
         && let Some(rounds) = plan.rounds
@@ -161,16 +165,12 @@ async fn check_comparability(
 }
 
 /// Refuses another build of a user's program that has runs left.
-async fn check_user_builds(plan: &Plan, results: &ResultDir) -> Result<(), ResumeError> {
-    let hashes = system_files::recorded_hashes(results, &plan.finished)?;
-    for &system in &plan.suite.systems {
+fn check_user_builds(plan: &Plan, builds: &RecordedBuilds) -> Result<(), ResumeError> {
+    for (&system, build) in builds {
         let has_runs_left = plan.runs_left().any(|run| run.settings.system == system)
             || plan.stress_left().any(|run| run.system == system.name());
-        if has_runs_left
-            && let Some(&hash) = hashes.get(system.name())
-            && system_files::has_changed(system, hash).await
-        {
-            return Err(ResumeError::ProgramChanged(system.name().to_owned()));
+        if has_runs_left && let Err(change) = build {
+            return Err(ResumeError::ProgramChanged(change.describe(system.name())));
         }
     }
     Ok(())

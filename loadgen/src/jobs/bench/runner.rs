@@ -10,18 +10,18 @@ use telegraft_cluster::local::{LinkFault, Links, LocalError};
 use telegraft_cluster::testbed::conditions::Network;
 use telegraft_formats::results::DelayBy;
 use telegraft_formats::systems::{Promise, System};
-use telegraft_formats::workload::{counted, printable};
+use telegraft_formats::workload::counted;
 use telegraft_generator::audit;
 use telegraft_generator::driver::{Endpoint, Installed};
 use telegraft_generator::plan::Scenario;
 
 use super::{baseline, full_disk, leader};
 use crate::jobs::pilot::{self, Settling};
-use crate::jobs::program_files::{Build, ProgramFiles};
+use crate::jobs::program_files::{Build, Change, ProgramFiles};
 use crate::jobs::run::{
     Audited, Cluster, Generators, Origin, PlannedRun, Run, RunError, RunOptions, RunResult, summary,
 };
-use crate::jobs::{JobContext, JobError, Progress};
+use crate::jobs::{JobContext, JobError, Progress, system_files};
 use crate::launch::{Launcher, Spec};
 use crate::threads::{blocking, lock};
 
@@ -94,8 +94,11 @@ impl Runner {
         if let Some(audited) = &mut audited {
             audited.facts.has_full_disk =
                 full_disk::has_disturbed(run, audited, &launcher.urls()).await;
-            let builds = lock(&self.context.builds);
-            audited.facts.program_hash = builds.get(&run.settings().system).map(|build| build.hash);
+            let system = run.settings().system;
+            if system.file().is_some() {
+                let builds = lock(&self.context.builds);
+                audited.facts.program_hash = builds.get(&system).map(|build| build.hash);
+            }
         }
         if let Some(audited) = &mut audited
             && let Some(first_leader) = first_leader
@@ -132,7 +135,11 @@ impl Runner {
         progress.stage("starting the cluster");
         // Hosts keep the copy of the program that they got before the first run.
         let program_files = match planned.settings.system.file() {
-            Some(file) if !self.context.machines.are_remote() => Some(ProgramFiles::find(file)),
+            Some(file) if !self.context.machines.are_remote() => {
+                Some(blocking(|| ProgramFiles::find(file)).await)
+            }
+            // The baseline's only file is known.
+            _ if planned.is_baseline() => Some(ProgramFiles::default()),
             _ => None,
         };
         let starting = self.start_cluster(planned, data_dir);
@@ -152,22 +159,29 @@ impl Runner {
         Ok(Some(launcher))
     }
 
-    /// Checks that a user's program has just started with the build of its earlier runs.
+    /// Checks that a user's program or the baseline has just started with the build of its earlier
+    /// runs.
     async fn check_build(&self, planned: &PlannedRun, files: ProgramFiles) -> Result<(), JobError> {
         let system = planned.settings.system;
         let earlier = lock(&self.context.builds).get(&system).cloned();
-        let known = earlier.clone().unwrap_or_default();
-        let build = blocking(move || Build::after_start(files, &known)).await;
-        if let Some(earlier) = earlier
-            && earlier.hash != build.hash
-        {
-            let changed = match build.changed_file(&earlier) {
-                Some(path) => printable(&path.to_string_lossy()),
-                None => format!("the program of {system}"),
-            };
-            let run_id = planned.id.clone();
-            return Err(JobError::ProgramChanged { run_id, changed });
-        }
+        let earlier = earlier.or_else(|| self.installed(planned).map(baseline::build));
+        let build = if let Some(mut build) = earlier {
+            let verified = blocking(move || {
+                build.verify()?;
+                build.watch(files);
+                Ok(build)
+            });
+            verified
+                .await
+                .map_err(|change: Change| JobError::ProgramChanged {
+                    run_id: planned.id.clone(),
+                    changed: change.describe(system.name()),
+                })?
+        } else {
+            let build = blocking(move || Build::first(files)).await;
+            system_files::record_build(system, &build, &self.context.results)?;
+            build
+        };
         lock(&self.context.builds).insert(system, build);
         Ok(())
     }

@@ -390,8 +390,8 @@ impl SearchConfiguration {
         };
         warn_of_timeouts(machines.testbed(), &[cluster]);
         let mut context = JobContext::create(machines, out, &suite.name, stop.clone(), job.quiet)?;
-        system_files::copy(&suite.systems, &context.results)?;
-        context.results.write_suite(&context.suite_text(suite))?;
+        system_files::record(&suite.systems, &context.results)?;
+        context.store_suite(suite)?;
         context.results.write(UNFINISHED, b"")?;
         let length = suite.duration * TYPICAL_PROBES;
         let probed = context.probe(&job.build, length).await?;

@@ -165,8 +165,7 @@ impl Prober {
             warmup: self.suite.warmup,
             duration: self.suite.duration,
         });
-        let text = self.context.suite_text(&self.suite);
-        Ok(self.context.results.write_suite(&text)?)
+        Ok(self.context.store_suite(&self.suite)?)
     }
 
     /// Plans the probe with this `number`, from 1.

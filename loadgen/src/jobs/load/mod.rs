@@ -247,7 +247,7 @@ async fn load(job: Job, stop: Stop) -> Result<Outcome, JobError> {
         }
     }
     Replayed::from_runs([(&workload, run.scenario.replay())].into_iter()).write(&results)?;
-    results.write_suite(&suite::stored_text(&suite, &job.options, &nonce))?;
+    suite::store(&suite, &job.options, &nonce, &results)?;
     results.write_environment(&probed)?;
 
     let mut progress = Progress::new(job.quiet, 0, Some(&[run.planned.lengths()]));

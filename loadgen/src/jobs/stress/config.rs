@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use telegraft_cluster::node::Mailbox;
+use telegraft_formats::results::logins::command_without_logins;
 use telegraft_formats::results::stress::Situation;
 use telegraft_formats::workload::units::duration_text;
 
@@ -76,7 +77,7 @@ pub(super) fn text(plan: &Plan, nonce: &str) -> String {
             disk_bytes: plan.disk_bytes(),
             skipped: &plan.skipped,
             situations: &plan.sequence.situations,
-            command: plan.command(),
+            command: command_without_logins(&plan.command()),
         },
         fault: faults
             .map(|fault| FaultTable {

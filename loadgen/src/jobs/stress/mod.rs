@@ -191,7 +191,7 @@ pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressRes
         stop.clone(),
         job.quiet,
     )?;
-    system_files::copy(&[job.system], &context.results)?;
+    system_files::record(&[job.system], &context.results)?;
     let config = config::text(&plan, &context.nonce);
     context.results.write_suite(&config)?;
     let history = files::history(&plan, &context.results);

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use telegraft_cluster::local::LinkCounts;
+use telegraft_formats::results::logins::command_without_logins;
 use telegraft_formats::results::stress::{FaultKind, Judgement, Situation, StressVerdict, missing};
 use telegraft_formats::results::{LogStorage, ResultDir, SCHEMA_VERSION, Word as _};
 use telegraft_history::{CheckOptions, timeline_svg};
@@ -165,7 +166,11 @@ async fn run_cancellable<T: Send + 'static>(
 /// # Errors
 /// When a file cannot be written.
 pub(super) fn write(results: &ResultDir, verdict: &StressVerdict) -> Result<(), StressError> {
-    results.write_json(&format!("verdict/{}.json", verdict.run_id), verdict)?;
+    let stored = StressVerdict {
+        command: command_without_logins(&verdict.command),
+        ..verdict.clone()
+    };
+    results.write_json(&format!("verdict/{}.json", verdict.run_id), &stored)?;
     let violations = verdict.check.violations.iter().take(MAX_DRAWN);
     for (number, violation) in (1..).zip(violations) {
         let name = format!("verdict/{}.{number}.svg", verdict.run_id);

@@ -1,11 +1,12 @@
 //! `[arrival]`: when operations are scheduled.
 
 use std::collections::BTreeMap;
-use std::path::{self, Path};
+use std::path::Path;
 use std::time::Duration;
 
 use strum::VariantArray as _;
 
+use crate::home;
 use crate::suite::document::{Invalid, Item, Table};
 use crate::workload::bounds::{
     BUSIEST, CONNECTIONS, MAX_DURATION, MAX_RATE, MAX_STAGES, MIN_DURATION, MIN_RATE, SPEED,
@@ -59,7 +60,14 @@ pub(super) fn arrival(item: &Item<'_>, directory: &Path) -> Result<(Arrival, Sel
         date_order: table.read("date_order", |item| item.name("date order"))?,
     };
     let busiest = table.read("busiest", |item| item.duration(BUSIEST))?;
-    Ok((arrival, Selection { columns, busiest }))
+    Ok((
+        arrival,
+        Selection {
+            columns,
+            busiest,
+            ..Selection::default()
+        },
+    ))
 }
 
 /// Refuses keys that are unknown or belong to another model.
@@ -188,8 +196,7 @@ fn read_trace(table: &Table<'_>, directory: &Path) -> Result<Arrival, Invalid> {
     if text.is_empty() {
         return Err(file.invalid("name the recording, such as file = \"day.csv\""));
     }
-    // The path must also work in the resolved suite, which is written to another directory.
-    let path = path::absolute(directory.join(text))
+    let path = home::resolve(Path::new(text), directory)
         .map_err(|error| file.invalid(format!("cannot resolve the path {text:?}: {error}")))?;
     if path.to_str().is_none() {
         let message = "the directory's name is not UTF-8: the recording's path cannot be written to suite.toml";

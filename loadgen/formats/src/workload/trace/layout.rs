@@ -19,7 +19,7 @@ const DEFAULT_NAMES: [(Meaning, &[&str]); Meaning::COUNT] = [
     (Meaning::Operation, &["operation"]),
     (Meaning::Room, ROOM_NAMES),
     (Meaning::Size, &["size"]),
-    (Meaning::Text, &["text", "body", "message"]),
+    (Meaning::Text, &["text", "body", "message", "post_message"]),
 ];
 
 const ROOM_NAMES: &[&str] = &["room", "channel"];
@@ -49,7 +49,7 @@ pub(super) struct LayoutError {
 }
 
 #[derive(Debug, thiserror::Error)]
-enum ColumnProblem {
+pub(super) enum ColumnProblem {
     #[error("no column has the {0}: name it with --columns {0}=NAME")]
     Missing(Meaning),
     #[error("there is no column {1:?} for the {0}")]
@@ -66,6 +66,16 @@ enum ColumnProblem {
         name = printable(&normal_name(.0))
     )]
     PossibleRoom(String),
+    #[error(
+        "{0:?} may be the text: choose it with --columns text={name}, or give all messages one size with --columns text=",
+        name = printable(&normal_name(.0))
+    )]
+    PossibleText(String),
+    #[error(
+        "the seconds in \"offset\" contradict the times in {0:?}: choose with --columns time={name} or --columns offset=offset",
+        name = printable(&normal_name(.0))
+    )]
+    TwoClocks(String),
 }
 
 fn join_problems(problems: &[ColumnProblem]) -> String {
@@ -91,12 +101,17 @@ fn mentions_room(column: &str) -> bool {
     ROOM_NAMES.iter().any(|word| column.contains(word))
 }
 
-/// Returns the names by which the line with the column names is recognized.
-pub(super) fn known_names(chosen: &Columns) -> Vec<String> {
+/// Returns the default and the chosen names of the meanings that satisfy `is_wanted`.
+pub(super) fn known_names(chosen: &Columns, is_wanted: impl Fn(Meaning) -> bool) -> Vec<String> {
     let default_names = DEFAULT_NAMES
         .iter()
+        .filter(|(meaning, _)| is_wanted(*meaning))
         .flat_map(|(_, names)| names.iter().copied());
-    let chosen = chosen.names.values().map(String::as_str);
+    let chosen = chosen
+        .names
+        .iter()
+        .filter(|(meaning, _)| is_wanted(**meaning));
+    let chosen = chosen.map(|(_, name)| name.as_str());
     let names = default_names.chain(chosen).filter(|name| !name.is_empty());
     let mut names: Vec<String> = names.map(normal_name).collect();
     names.sort();
@@ -148,22 +163,40 @@ impl Layout {
             problems.push(ColumnProblem::PossibleRoom(truncated(name)));
         }
         if !problems.is_empty() {
-            let names = list_names(names.iter());
-            return Err(LayoutError { problems, names });
+            return Err(layout.error(problems));
         }
         layout.is_recording =
             search.has_recording_columns && layout.position(Meaning::Room).is_some();
         Ok(layout)
     }
 
-    /// Returns the name of a column that looks like a time, if `offset` is used in its place.
-    pub(super) fn superseded_time(&self) -> Option<&str> {
+    /// Returns the error for these problems with the file's columns.
+    pub(super) fn error(&self, problems: Vec<ColumnProblem>) -> LayoutError {
+        let names = list_names(self.names.iter());
+        LayoutError { problems, names }
+    }
+
+    /// Returns the position and the name of the column of times, if `offset` is used in its place
+    /// although the user has chosen neither.
+    pub(super) fn superseded_time(&self, chosen: &Columns) -> Option<(usize, &str)> {
         self.position(Meaning::Offset)?;
-        let (_, default_names) = DEFAULT_NAMES
-            .iter()
-            .find(|(meaning, _)| *meaning == Meaning::Time)?;
-        let mut names = self.names.iter().map(String::as_str);
-        names.find(|name| default_names.contains(&normal_name(name).as_str()))
+        let mut meanings = [Meaning::Offset, Meaning::Time].iter();
+        if self.is_recording || meanings.any(|meaning| chosen.names.contains_key(meaning)) {
+            return None;
+        }
+        let time_names = known_names(chosen, |meaning| meaning == Meaning::Time);
+        let unused = self.unused_columns();
+        let times = unused.filter(|(_, name)| time_names.contains(&normal_name(name)));
+        // Beside another column, `date` has only the day.
+        let (position, name) = times.min_by_key(|(_, name)| normal_name(name) == "date")?;
+        Some((position, name))
+    }
+
+    /// Returns the position and the name of each unused column whose name has no known meaning.
+    pub(super) fn unknown_columns(&self) -> impl Iterator<Item = (usize, &String)> {
+        let known = known_names(&Columns::default(), |_| true);
+        let unused = self.unused_columns();
+        unused.filter(move |(_, name)| !name.is_empty() && !known.contains(&normal_name(name)))
     }
 
     /// The number of columns, up to the last one that has a name.
@@ -212,8 +245,12 @@ impl Layout {
     }
 
     fn unused_names(&self) -> impl Iterator<Item = &String> {
-        let unused = (0..self.names.len()).filter(|index| !self.positions.contains(&Some(*index)));
-        unused.map(|index| &self.names[index])
+        self.unused_columns().map(|(_, name)| name)
+    }
+
+    fn unused_columns(&self) -> impl Iterator<Item = (usize, &String)> {
+        let columns = self.names.iter().enumerate();
+        columns.filter(|(position, _)| !self.positions.contains(&Some(*position)))
     }
 }
 

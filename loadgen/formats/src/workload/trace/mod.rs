@@ -15,9 +15,11 @@
 //! | file | step |
 //! |---|---|
 //! | `other_format.rs` | recognizes files that are not CSV |
+//! | `header.rs` | finds the line with the column names |
 //! | `layout.rs` | finds the meaning of each column, from its name or the user's [`Selection`] |
 //! | `row.rs`, `time.rs`, `local_time.rs` | read the values of a row |
 //! | `date_order.rs` | finds the order of day, month and year over the whole file |
+//! | `unused.rs`, `two_clocks.rs` | refuse a file whose values contradict the choice of columns |
 //! | `parse.rs` | turns rows into steps in order of time, and names into numbers |
 //! | `busiest.rs` | keeps the busiest window |
 //! | `spread.rs` | spreads operations that share a whole second or minute |
@@ -31,6 +33,7 @@ mod columns;
 mod date_order;
 mod error;
 mod hashing;
+mod header;
 mod layout;
 mod local_time;
 mod merge;
@@ -44,7 +47,9 @@ mod spool;
 mod spread;
 pub(crate) mod start_times;
 mod time;
+mod two_clocks;
 mod understood;
+mod unused;
 
 use std::collections::{BTreeMap, HashSet};
 use std::fs::File;
@@ -52,6 +57,7 @@ use std::path::Path;
 
 pub use date_order::DateOrder;
 pub use error::{RecordError, TraceError};
+pub use header::is_recording;
 pub use record::{Recording, RecordingPart, RecordingSummary};
 pub use selection::{Columns, ColumnsError, Meaning, Selection};
 pub use set_up::{SetUp, SetUpRoom};

@@ -7,13 +7,15 @@ use super::columns::NamedOperation;
 use super::date_order::OrderSearch;
 use super::error::{FieldError, LineError, ParseError};
 use super::hashing::HashingReader;
-use super::layout::{self, Layout};
+use super::layout::{ColumnProblem, Layout};
 use super::other_format::{OtherFormat, START_BYTES};
 use super::row::RowValues;
 use super::time::{Clock, OFFSET_ZERO_NS, TICKS, TimeError};
+use super::two_clocks::TwoClocks;
+use super::unused::UnusedColumns;
 use super::{
     MAX_NAME_BYTES, MAX_NAMES, MAX_SEND_BYTES, Meaning, Selection, Trace, Understood, busiest,
-    spread,
+    header, spread,
 };
 use crate::csv_reader::{self, RawRow, truncated};
 use crate::workload::bounds::MIN_BODY_BYTES;
@@ -37,9 +39,8 @@ pub(super) fn parse(
     if let Some(format) = OtherFormat::of_bytes(&start) {
         return Err(refusal(format));
     }
-    let known = layout::known_names(&selection.columns);
-    let known: Vec<&str> = known.iter().map(String::as_str).collect();
-    let mut reader = csv_reader::open_any(start.as_slice().chain(&mut input), &known)?;
+    let score = header::scorer(&selection.columns);
+    let mut reader = csv_reader::open_by(start.as_slice().chain(&mut input), &score)?;
     let (header_line, names) = reader.header();
     let layout =
         Layout::find(names, &selection.columns).map_err(|error| {
@@ -48,7 +49,11 @@ pub(super) fn parse(
                 None => ParseError::Line(header_line, error.into()),
             }
         })?;
+    let superseded_time = layout.superseded_time(&selection.columns);
     let mut rows = ParsedRows {
+        superseded_time: superseded_time.map(|(position, name)| (position, truncated(name))),
+        two_clocks: None,
+        unused: UnusedColumns::new(&layout, &selection.columns),
         interpretation: Understood::new(layout, send_bytes),
         clock: None,
         ticks: None,
@@ -64,12 +69,19 @@ pub(super) fn parse(
             .map_err(|error| ParseError::Line(line, error))?;
     }
     drop(reader);
+    rows.check_columns(selection)
+        .map_err(|error| ParseError::Line(header_line, error))?;
     rows.finish(selection, input.digest(), header_line)
 }
 
 /// The parser's state: the steps and names from the rows read so far.
 struct ParsedRows {
     interpretation: Understood,
+    /// The position and the name of the column of times, if `offset` replaces it.
+    superseded_time: Option<(usize, String)>,
+    /// Compares these two columns, once a row has both.
+    two_clocks: Option<TwoClocks>,
+    unused: Option<UnusedColumns>,
     /// The kind of time in the first row (offset, UTC or local). All other rows must have the same
     /// kind.
     clock: Option<Clock>,
@@ -119,6 +131,18 @@ impl ParsedRows {
             .number(user)
             .map_err(layout.error_in(Meaning::User))?;
         let NamedOperation { kind, latest, .. } = values.operation()?;
+        if let Some((column, _)) = self.superseded_time
+            && let Some(time_ns) = values.other_time_ns(column)
+        {
+            let two_clocks = &mut self.two_clocks;
+            let two_clocks = two_clocks.get_or_insert_with(|| TwoClocks::new(due_ns, time_ns));
+            two_clocks.add(due_ns, time_ns);
+        }
+        if let Some(unused) = &mut self.unused
+            && kind == Kind::Send
+        {
+            unused.add(row, user);
+        }
         let room = match (kind, values.name(Meaning::Room)) {
             (Kind::Inbox | Kind::CreateRoom, _) => Ok(NO_ROOM),
             (_, Some(room)) => self.rooms.number(room),
@@ -137,6 +161,25 @@ impl ParsedRows {
             latest,
         });
         Ok(())
+    }
+
+    /// Fails if the values show that another column may have the time, the room or the text.
+    fn check_columns(&mut self, selection: &Selection) -> Result<(), LineError> {
+        let mut problems = Vec::new();
+        if let Some((_, name)) = &self.superseded_time {
+            let agree = self.two_clocks.as_ref().map(TwoClocks::agree);
+            if agree == Some(false) {
+                problems.push(ColumnProblem::TwoClocks(name.clone()));
+            }
+            if agree != Some(true) {
+                self.interpretation.unconfirmed_time = Some(name.clone());
+            }
+        }
+        problems.extend(self.unused.iter().flat_map(UnusedColumns::problems));
+        if problems.is_empty() || selection.trusts_names {
+            return Ok(());
+        }
+        Err(self.interpretation.layout.error(problems).into())
     }
 
     /// Sorts the steps, keeps the selected ones, and fits their times and sizes to a run.
@@ -296,9 +339,129 @@ mod tests {
         assert!(found[0].starts_with("a quote in line 2 "), "{found:?}");
     }
 
+    /// Reads 40 rows with the options of `--columns`.
+    fn read_rows(
+        header: &str,
+        row: impl Fn(usize) -> String,
+        columns: &str,
+    ) -> Result<Trace, String> {
+        let rows: String = (0..40).map(|n| row(n) + "\n").collect();
+        let selection = Selection {
+            columns: columns.parse().unwrap_or_default(),
+            ..Selection::default()
+        };
+        let read = parse(format!("{header}\n{rows}").as_bytes(), &selection, 128, 100);
+        let error_text = |error: ParseError| error.in_file(Path::new("chat.csv")).to_string();
+        read.map(|(trace, _)| trace).map_err(error_text)
+    }
+
+    /// Returns the time and the user of a row. There are five rows a second, and five users.
+    fn time_and_user(n: usize) -> String {
+        format!("2026-03-01T12:00:{:02}.{}Z,user{}", n / 5, n % 5 * 2, n % 5)
+    }
+
     #[test]
-    fn a_time_column_superseded_by_offset_causes_a_warning() {
-        let found = warnings("offset,timestamp,user,room,text\n100,1772366400,a,r,x\n");
-        assert!(found[0].contains("not those in \"timestamp\""), "{found:?}");
+    fn a_row_with_cells_like_column_names_is_no_header() {
+        let row = |n| format!("{},user,sent,message", time_and_user(n));
+        let header = "Export of a chat\nCreated,Who,Role,State,Kind";
+        let trace = read_rows(header, row, "time=created,user=who").unwrap();
+        assert_eq!((trace.steps.len(), trace.users.len()), (40, 5));
+        for separator in [",", ";"] {
+            let row = |n| row(n).replace(',', separator);
+            let error = read_rows(&header.replace(',', separator), row, "").unwrap_err();
+            assert!(
+                error.ends_with("Created, Who, Role, State, Kind"),
+                "{error}"
+            );
+        }
+        let row = |n| format!("{n}.5,user{n},user,message");
+        let trace = read_rows("offset,who,role,0", row, "user=who").unwrap();
+        assert_eq!(trace.steps.len(), 40);
+    }
+
+    #[test]
+    fn an_unused_column_of_texts_needs_a_decision() {
+        let texts: [fn(usize) -> String; 3] = [
+            |n| format!("good morning {n:02}"),
+            |n| format!("早上好{n:02}"),
+            |_| "x".repeat(900),
+        ];
+        for text in texts {
+            let row = |n| format!("{},{}", time_and_user(n), text(n));
+            let read = |columns| read_rows("time,user,Content", row, columns);
+            let error = read("").unwrap_err();
+            assert!(error.contains("--columns text=content,"), "{error}");
+            let bytes = text(0).len().max(MIN_BODY_BYTES) as u32;
+            assert_eq!(read("text=content").unwrap().steps[0].size, bytes);
+            assert_eq!(read("text=").unwrap().steps[0].size, 128);
+        }
+    }
+
+    #[test]
+    fn an_unused_column_of_rooms_needs_a_decision() {
+        for (name, prefix) in [("place", "team "), ("chat_id", ""), ("to", "-100200")] {
+            let row = |n| format!("{},{prefix}{}", time_and_user(n), n % 7);
+            let read = |columns: &str| read_rows(&format!("time,user,{name}"), row, columns);
+            let error = read("").unwrap_err();
+            assert!(
+                error.contains(&format!("--columns room={name},")),
+                "{error}"
+            );
+            assert_eq!(read(&format!("room={name}")).unwrap().rooms.len(), 7);
+            assert_eq!(read("room=").unwrap().rooms.len(), 1);
+        }
+    }
+
+    #[test]
+    fn ordinary_unused_columns_need_no_decision() {
+        let columns: [(&str, fn(usize) -> String); 11] = [
+            ("id", |n| format!("m{n}")),
+            ("full name", |n| format!("Ada Number{}", n % 5)),
+            ("server", |_| "Our Server".to_owned()),
+            ("likes", |n| (n % 3).to_string()),
+            ("score", |n| format!("0.{}", n % 3)),
+            ("pinned", |n| (n % 3 == 0).to_string()),
+            ("Post Type", |n| ["text", "image"][n % 2].to_owned()),
+            ("edited", |n| format!("March 2 2026 at 10:{n:02}")),
+            ("posted on", |n| format!("2026-03-0{}", 1 + n / 20)),
+            ("link", |n| format!("https://chat.example/{}", n % 3)),
+            ("reaction", |n| ["thumbs up", "", ""][n % 3].to_owned()),
+        ];
+        for (name, cell) in columns {
+            let row = |n| format!("{},{}", time_and_user(n), cell(n));
+            let read = read_rows(&format!("time,user,{name}"), row, "");
+            assert_eq!(read.map(|trace| trace.steps.len()), Ok(40));
+        }
+    }
+
+    #[test]
+    fn offsets_that_contradict_the_times_need_a_decision() {
+        let span_ms = |trace: Trace| trace.steps[39].due_ns / 1_000_000;
+        let position = |n| format!("{n},{}", time_and_user(n));
+        let read = |columns| read_rows("offset,timestamp,user", position, columns).map(span_ms);
+        let error = read("").unwrap_err();
+        assert!(
+            error.contains("time=timestamp or --columns offset=offset"),
+            "{error}"
+        );
+        assert_eq!(read("time=timestamp"), Ok(7_800));
+        assert_eq!(read("offset="), Ok(7_800));
+        assert_eq!(read("offset=offset"), Ok(39_000));
+    }
+
+    #[test]
+    fn offsets_beside_rounded_times_are_used() {
+        let times: [fn(usize) -> String; 3] = [
+            |s| (1_772_366_400 + s).to_string(),
+            |s| format!("3/1/26 12:{:02}", s / 60),
+            |s| format!("12:{:02}:{:02}", s / 60, s % 60),
+        ];
+        for time in times {
+            let row = |n: usize| format!("{},{},ada", n as f64 * 7.25, time(n * 29 / 4));
+            let trace = read_rows("offset,time,user", row, "").unwrap();
+            assert_eq!(trace.steps[39].due_ns, 282_750_000_000);
+        }
+        let found = warnings("offset,date,user,room,text\n100,2026-03-01,a,r,x\n");
+        assert!(found[0].contains("not those in \"date\""), "{found:?}");
     }
 }

@@ -75,6 +75,16 @@ impl<'a> RowValues<'a> {
         }
     }
 
+    /// Returns the time in another column than the layout's, if it can be parsed.
+    pub(super) fn other_time_ns(&self, column: usize) -> Option<u64> {
+        let text = self.row.text(column).trim();
+        let moment = match self.row.parse_real(text) {
+            Ok(number) => time::from_unix_time(number, text).ok(),
+            Err(_) => time::parse_date_time(text).ok(),
+        };
+        Some(moment.or_else(|| time::time_of_day(text))?.ns)
+    }
+
     /// Returns the date in a row's time, if it can be parsed. It is used for skipped rows, so it
     /// reports no error.
     pub(super) fn date(&self) -> Option<WrittenDate> {

@@ -17,6 +17,10 @@ pub struct Selection {
     pub columns: Columns,
     /// Replay only the window of this length that has the most operations.
     pub busiest: Option<Duration>,
+    /// Whether the columns stay as their names suggest, whatever their values look like. A resumed
+    /// suite must read the file as it did before.
+    #[serde(skip)]
+    pub trusts_names: bool,
 }
 
 /// What a column holds.

@@ -179,6 +179,26 @@ pub(super) fn parse_date_time(text: &str) -> Result<Moment, TimeError> {
     })
 }
 
+/// Whether a text is a Unix time, a date with or without a time of day, or a time of day with a colon.
+pub(super) fn is_time(text: &str) -> bool {
+    if let Ok(number) = text.parse() {
+        return from_unix_time(number, text).is_ok();
+    }
+    let is_date = matches!(
+        parse_date_time(text),
+        Ok(_) | Err(TimeError::NoTimeOfDay(_) | TimeError::Year(_))
+    );
+    is_date || time_of_day(text).is_some()
+}
+
+/// Reads a text like `9:30` as a time on an arbitrary day.
+pub(super) fn time_of_day(text: &str) -> Option<Moment> {
+    if !text.contains(':') || !local_time::is_time_of_day(text) {
+        return None;
+    }
+    parse_date_time(&format!("2000-01-01 {text}")).ok()
+}
+
 /// Reads ISO 8601; none if the text has another form.
 fn iso_8601(text: &str) -> Result<Option<LocalTime>, TimeError> {
     let Ok(pieces) = Pieces::parse(text) else {

@@ -34,6 +34,8 @@ pub struct Understood {
     pub(super) shortened_sends: usize,
     /// Whether the file is a recording whose last line has no line break.
     pub(super) may_be_cut_off: bool,
+    /// The name of a column of times that `offset` replaces, unless the two were seen to agree.
+    pub(super) unconfirmed_time: Option<String>,
     clock: Clock,
     /// The resolution of the times: a minute or a second if all times are whole multiples of it,
     /// and otherwise zero.
@@ -260,10 +262,7 @@ impl Understood {
                  text of that field"
             ));
         }
-        if self.clock == Clock::Offset
-            && let Some(time) = self.layout.superseded_time()
-            && !self.layout.is_recording
-        {
+        if let Some(time) = &self.unconfirmed_time {
             warnings.push(format!(
                 "the times are the seconds in the column offset, not those in {time:?}. --columns offset= leaves it out"
             ));

@@ -147,7 +147,7 @@ pub fn run<'a>(
             Some(results) => results,
             None => result_dir(job.out.as_deref(), "situations")?,
         };
-        system_files::copy(&[system], &results)?;
+        system_files::record(&[system], &results)?;
         let history_dir = results.path().join(HISTORY);
         let data_dir = results.path().join(DATA);
         for path in [&history_dir, &data_dir] {

@@ -1,0 +1,177 @@
+//! Keeps the user's home directory out of results. People hand results in and publish them, and
+//! that path usually has their name.
+
+use std::env;
+use std::path::{self, Component, Path, PathBuf};
+use std::sync::LazyLock;
+
+static HOME: LazyLock<Home> = LazyLock::new(|| Home::new(env::home_dir()));
+
+/// Replaces the home directory in each path of a text by `~`.
+pub fn hide(text: &str) -> String {
+    HOME.hide(text)
+}
+
+/// Returns a path as text, with `~` for the home directory.
+pub fn shown(path: &Path) -> String {
+    hide(&path.to_string_lossy())
+}
+
+/// Returns a path as a word for a shell, with `~` for the home directory.
+pub fn shell_word(path: &Path) -> String {
+    HOME.shell_word(path)
+}
+
+/// Returns the path under which the files in `directory` refer to `file`: a relative one, or
+/// `~/…` if that would pass through the home directory's name.
+pub fn stored_path(file: &Path, directory: &Path) -> PathBuf {
+    HOME.stored_path(file, directory)
+}
+
+/// Returns the absolute path for which a file in `directory` has the path `stored`.
+///
+/// # Errors
+/// The working directory is unknown.
+pub fn resolve(stored: &Path, directory: &Path) -> std::io::Result<PathBuf> {
+    HOME.resolve(stored, directory)
+}
+
+/// The spellings of a home directory: as given, and without symbolic links.
+struct Home(Vec<PathBuf>);
+
+impl Home {
+    fn new(directory: Option<PathBuf>) -> Home {
+        // Some services have `/` as their home directory.
+        let directory = directory.filter(|path| path.is_absolute() && path.parent().is_some());
+        let Some(directory) = directory else {
+            return Home(Vec::new());
+        };
+        let mut spellings = vec![directory.components().collect()];
+        spellings.extend(directory.canonicalize());
+        spellings.dedup();
+        Home(spellings)
+    }
+
+    fn hide(&self, text: &str) -> String {
+        let spellings = self.0.iter().filter_map(|home| home.to_str());
+        spellings.fold(text.to_owned(), |text, home| abbreviate(&text, home))
+    }
+
+    fn shell_word(&self, path: &Path) -> String {
+        let quoted = |path: &Path| {
+            let text = path.to_string_lossy();
+            shlex::try_quote(&text).map_or(text.to_string(), Into::into)
+        };
+        // A shell expands only a `~` outside quotes.
+        match self.0.iter().find_map(|home| path.strip_prefix(home).ok()) {
+            Some(rest) => format!("~/{}", quoted(rest)),
+            None => quoted(path),
+        }
+    }
+
+    fn stored_path(&self, file: &Path, directory: &Path) -> PathBuf {
+        // The system resolves `..` from where a directory really is, and not from a link to it.
+        let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        let directory = real(directory);
+        let file = match (file.parent(), file.file_name()) {
+            (Some(parent), Some(name)) => real(parent).join(name),
+            _ => file.to_owned(),
+        };
+        for home in &self.0 {
+            if let Ok(rest) = file.strip_prefix(home)
+                && !directory.starts_with(home)
+            {
+                return Path::new("~").join(rest);
+            }
+        }
+        let pairs = directory.components().zip(file.components());
+        let common = pairs.take_while(|(one, other)| one == other).count();
+        let up = directory.components().skip(common);
+        let up = up.map(|_| Component::ParentDir);
+        up.chain(file.components().skip(common)).collect()
+    }
+
+    fn resolve(&self, stored: &Path, directory: &Path) -> std::io::Result<PathBuf> {
+        match (stored.strip_prefix("~"), self.0.first()) {
+            (Ok(rest), Some(home)) => Ok(home.join(rest)),
+            _ => path::absolute(directory.join(stored)),
+        }
+    }
+}
+
+/// Replaces `home` by `~` where it is a whole path, or the start of one.
+fn abbreviate(text: &str, home: &str) -> String {
+    let is_in_name = |c: char| c.is_alphanumeric() || "_-".contains(c);
+    let mut abbreviated = String::new();
+    let mut copied = 0;
+    for (start, _) in text.match_indices(home) {
+        let end = start + home.len();
+        let before = &text[..start];
+        // In JSON, a path at the start of a line follows the letter `n`.
+        let continues_path =
+            before.ends_with(|c| is_in_name(c) || c == '.' || c == '~') && !before.ends_with("\\n");
+        // A full stop may end the sentence.
+        let continues_name = text[end..].trim_prefix(".").starts_with(is_in_name);
+        if !continues_path && !continues_name {
+            abbreviated += &text[copied..start];
+            abbreviated.push('~');
+            copied = end;
+        }
+    }
+    abbreviated + &text[copied..]
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    #[test]
+    fn only_the_home_directory_is_hidden() {
+        let home = Home::new(Some("/home/ada/".into()));
+        for (text, hidden) in [
+            (
+                "File \"/home/ada/a.py\", in /home/ada.",
+                "File \"~/a.py\", in ~.",
+            ),
+            ("failed:\\n/home/ada/log", "failed:\\n~/log"),
+            ("/home/adam /home/ada.old", "/home/adam /home/ada.old"),
+            ("/backup/home/ada/a", "/backup/home/ada/a"),
+        ] {
+            assert_eq!(home.hide(text), hidden);
+        }
+        assert_eq!(Home::new(Some("/".into())).hide("/a / b"), "/a / b");
+        let word = home.shell_word(Path::new("/home/ada/my raft/a.toml"));
+        assert_eq!(word, "~/'my raft/a.toml'");
+    }
+
+    #[test]
+    fn a_stored_path_finds_its_file_without_the_users_name() {
+        let root = tempfile::tempdir().unwrap();
+        let path = |name: &str| root.path().join(name);
+        for directory in ["disk/ada/thesis/out", "scratch/out"] {
+            fs::create_dir_all(path(directory)).unwrap();
+        }
+        symlink("disk/ada", path("ada")).unwrap();
+        symlink("../../scratch", path("ada/link")).unwrap();
+        let home = Home::new(Some(path("ada")));
+        for (file, directory, stored) in [
+            ("ada/thesis/a.csv", "ada/thesis/out", "../a.csv"),
+            ("ada/thesis/a.csv", "scratch/out", "~/thesis/a.csv"),
+            ("ada/thesis/a.csv", "ada/link/out", "~/thesis/a.csv"),
+            (
+                "scratch/b.csv",
+                "ada/thesis/out",
+                "../../../../scratch/b.csv",
+            ),
+        ] {
+            fs::write(path(file), file).unwrap();
+            let found = home.stored_path(&path(file), &path(directory));
+            assert_eq!(found, Path::new(stored));
+            let resolved = home.resolve(&found, &path(directory)).unwrap();
+            assert_eq!(fs::read_to_string(resolved).unwrap(), file);
+        }
+    }
+}
