@@ -38,6 +38,9 @@ use std::path::{Path, PathBuf};
 use telegraft_formats::results::{Problem, ResultsError};
 pub use threads::start_threads;
 
+/// No reader follows more experiments, and a mistaken wildcard must not fill the disk.
+const MAX_EXPERIMENTS: usize = 250;
+
 /// Why there is no report.
 ///
 /// A missing or bad file is not a reason, because the report lists what it lacks. The exception is
@@ -81,7 +84,7 @@ pub enum AnalysisError {
     #[error(
         "the results have {count} experiments, but at most {} are allowed: give fewer \
          directories, or join some with NAME=DIR,DIR",
-        report::outline::MAX_EXPERIMENTS
+        MAX_EXPERIMENTS
     )]
     TooManyExperiments {
         /// Their number.

@@ -90,7 +90,7 @@ impl NamedPaths {
     /// Says that `path` is not in this experiment.
     pub(crate) fn ignored(&self, path: &Path) -> String {
         format!(
-            "{} is not in the experiment {}: the exam, stress runs and criterion keep their own sections.",
+            "{} is not in the experiment {}: stress runs and criterion keep their own sections.",
             path.display(),
             self.name
         )

@@ -61,6 +61,8 @@ pub(crate) struct Source {
     pub(crate) path: PathBuf,
     /// The same for all spellings of the path.
     pub(crate) canonical_path: PathBuf,
+    /// How the commands in a report name it.
+    pub(crate) path_in_commands: String,
     /// Its index among all directories of the command line.
     pub(crate) position: usize,
     /// Whether the user named a directory above it, and not the directory itself.

@@ -21,7 +21,7 @@ use crate::input::system::{Subject, is_null_system};
 use crate::lists::{distinct, grouped_by};
 
 /// The built-in suites that the paper's questions were written for.
-const EXAM_SUITES: [&str; 2] = ["exam", "full"];
+pub(crate) const EXAM_SUITES: [&str; 2] = ["exam", "full"];
 
 /// The directories of one experiment.
 #[derive(Clone, Debug)]
@@ -66,7 +66,8 @@ impl Data {
             named.any(|experiment| experiment.directories.contains(at))
         };
         let unnamed: Vec<Directory<'_>> = (0..self.sources.len())
-            .filter(|at| !is_named(at) && !self.has_only_other_systems(self.merged_into(*at)))
+            .filter(|at| !is_named(at) && self.has_benchmarks(*at))
+            .filter(|at| !self.has_only_other_systems(self.merged_into(*at)))
             .map(|at| Directory::new(self, at))
             .collect();
         for chain in guess(self, &unnamed) {
@@ -81,6 +82,12 @@ impl Data {
         experiments
     }
 
+    /// Returns the directories that have only the subject's stress runs and situations. They are no experiment.
+    pub(crate) fn consistency_tests(&self) -> Vec<usize> {
+        let is_test = |at: &usize| !self.has_benchmarks(*at) && !self.has_only_other_systems(*at);
+        (0..self.sources.len()).filter(is_test).collect()
+    }
+
     /// Returns the earliest position of these directories on the command line.
     pub(crate) fn first_position(&self, directories: &[usize]) -> usize {
         let positions = directories.iter().map(|at| self.sources[*at].position);
@@ -92,7 +99,7 @@ impl Data {
         let mut notes = Vec::new();
         for named in &self.named {
             let mut directories = self.directories_of(named);
-            directories.retain(|at| self.has_own_sections(*at));
+            directories.retain(|at| !self.has_benchmarks(*at));
             notes.extend(
                 directories
                     .iter()
@@ -111,16 +118,17 @@ impl Data {
         named.paths.iter().filter_map(index).collect()
     }
 
-    /// Whether a directory has the exam, or no benchmark at all. It is then in no named experiment.
-    pub(crate) fn has_own_sections(&self, directory: usize) -> bool {
-        let directory = self.merged_into(directory);
-        self.runs_in(directory).all(Run::is_stress) || self.has_exam(directory)
+    fn has_benchmarks(&self, directory: usize) -> bool {
+        !self
+            .runs_in(self.merged_into(directory))
+            .all(Run::is_stress)
     }
 
-    pub(crate) fn has_exam(&self, directory: usize) -> bool {
-        let runs = self.runs_in(directory);
-        let mut suites = runs.filter_map(|run| self.built_in_suite_of(run));
-        suites.any(|suite| EXAM_SUITES.contains(&suite))
+    /// Whether one of these built-in suites wrote a directory.
+    pub(crate) fn has_suite(&self, directory: usize, suites: &[&str]) -> bool {
+        let first = self.runs_in(directory).next();
+        let suite = first.and_then(|run| self.built_in_suite_of(run));
+        suite.is_some_and(|suite| suites.contains(&suite))
     }
 
     /// Returns the directory that has this one's runs. Those of later shards were merged into the first.
@@ -153,7 +161,7 @@ impl Data {
                     .iter()
                     .flat_map(|named| self.directories_of(named)),
             );
-            directories.retain(|at| !self.has_own_sections(*at));
+            directories.retain(|at| self.has_benchmarks(*at));
             if directories.is_empty() {
                 continue;
             }
@@ -233,7 +241,7 @@ impl<'d> Directory<'d> {
         if self.merged_into == other.merged_into {
             return true;
         }
-        if self.loads.is_empty() || self.loads != other.loads {
+        if self.loads != other.loads {
             return false;
         }
         // `find-max` writes a directory for each configuration, and may vary several settings.

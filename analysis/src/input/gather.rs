@@ -1,6 +1,7 @@
 //! Reads result directories, and gathers any of them into one [`Data`].
 
 use std::collections::{BTreeSet, HashMap, HashSet};
+use std::iter::zip;
 use std::path::{Path, PathBuf};
 
 use telegraft_formats::home;
@@ -47,8 +48,9 @@ impl Directories {
     ) -> Result<Directories, AnalysisError> {
         let located = locate_all(paths)?;
         let mut all = Vec::new();
-        for path in &located.directories {
+        for (path, spelled) in zip(&located.directories, in_commands(&located.directories)) {
             let mut directory = read_directory(path, choose_drawn)?;
+            directory.source.path_in_commands = spelled;
             directory.source.position = all.len();
             directory.source.is_nested = located.nested.contains(path);
             all.push(directory);
@@ -102,6 +104,27 @@ impl Directories {
         data.choose_subject();
         data
     }
+}
+
+/// Spells directories for the commands in a report. A report stays true when its results are moved, so
+/// the commands run in the only directory, or in the nearest one that contains them all.
+fn in_commands(paths: &[PathBuf]) -> Vec<String> {
+    if paths.len() == 1 {
+        return vec![".".to_owned()];
+    }
+    // A directory that is a symbolic link keeps its own name.
+    let resolve = |path: &PathBuf| match (path.parent(), path.file_name()) {
+        (Some(parent), Some(name)) => locate::canonical(&Path::new(".").join(parent)).join(name),
+        _ => locate::canonical(path),
+    };
+    let paths: Vec<PathBuf> = paths.iter().map(resolve).collect();
+    let contains_all = |parent: &&Path| paths.iter().all(|path| path.starts_with(parent));
+    let spell = |path: &PathBuf| {
+        let parent = path.ancestors().find(contains_all).unwrap_or(path);
+        let relative = path.strip_prefix(parent).expect("it is an ancestor");
+        format!("./{}", relative.display())
+    };
+    paths.iter().map(spell).collect()
 }
 
 fn read_directory(path: &Path, choose_drawn: ChooseDrawn) -> Result<Directory, AnalysisError> {

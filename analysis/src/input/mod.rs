@@ -64,7 +64,7 @@ mod failures;
 pub(crate) mod fault_schedule;
 pub(crate) mod gather;
 mod old_faults;
-mod precedence;
+pub(crate) mod precedence;
 mod privacy;
 mod read;
 pub(crate) mod slo;

@@ -29,16 +29,19 @@ pub(super) fn sort(directories: &mut [Directory]) {
             .iter()
             .map(|at| std::mem::take(&mut directories[*at]));
         let mut sorted: Vec<Directory> = taken.collect();
-        sorted.sort_by_cached_key(|directory| {
-            let is_draft = directory.source.options.draft;
-            let starts = directory.runs.iter().map(|run| &run.config().started_at);
-            let started_at = starts.min().cloned();
-            (is_draft, !is_finished(directory), Reverse(started_at))
-        });
+        sorted.sort_by_cached_key(|one| rank(std::slice::from_ref(&one.source), &one.runs));
         for (at, directory) in places.into_iter().zip(sorted) {
             directories[at] = directory;
         }
     }
+}
+
+/// Orders measurements: the newest finished one is first, and drafts are last.
+pub(crate) fn rank(sources: &[Source], runs: &[Run]) -> impl Ord + use<> {
+    let is_draft = sources.iter().any(|source| source.options.draft);
+    let starts = runs.iter().map(|run| &run.config().started_at);
+    let started_at = starts.min().cloned();
+    (is_draft, !is_finished(sources, runs), Reverse(started_at))
 }
 
 /// Whether one result of a situation counts instead of the `other`, by the same rule. ⚠ A run that
@@ -60,8 +63,9 @@ pub(super) fn supersedes(one: &Situation, other: &Situation, sources: &[Source])
     one.name == other.name && may_hide && rank(one) < rank(other)
 }
 
-fn is_finished(directory: &Directory) -> bool {
-    directory.source.missing_runs.is_none() && !directory.runs.iter().any(Run::was_interrupted)
+fn is_finished(sources: &[Source], runs: &[Run]) -> bool {
+    sources.iter().all(|source| source.missing_runs.is_none())
+        && !runs.iter().any(Run::was_interrupted)
 }
 
 /// A configuration without the length of its trials, in which a draft differs.
@@ -94,7 +98,7 @@ impl<'d> Design<'d> {
         }));
         (!configurations.is_empty()).then(|| Design {
             index,
-            is_finished: is_finished(directory),
+            is_finished: is_finished(std::slice::from_ref(&directory.source), &directory.runs),
             configurations,
         })
     }

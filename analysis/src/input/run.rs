@@ -102,6 +102,8 @@ pub(crate) struct Run {
     /// Whether it is a probe that met the SLO. Such a probe is valid even if the
     /// generator was late, because that only adds to the response times.
     pub(crate) met_slo: bool,
+    /// Tells the experiments apart where a paper describes them all, so that none pools its trials with another.
+    pub(crate) experiment: usize,
 }
 
 /// The values that are equal in all trials of a configuration.
@@ -114,6 +116,7 @@ pub(crate) struct ConfigurationKey<'a> {
     delay_mechanism: Option<&'a str>,
     /// See [`Run::pool`].
     pool: usize,
+    experiment: usize,
 }
 
 /// A run's directory and trial number. Runs that agree in both belong to the same round of
@@ -156,6 +159,7 @@ impl Run {
             config_hash: &row.config_hash,
             delay_mechanism: delay_mechanism(row),
             pool: self.pool(),
+            experiment: self.experiment,
         }
     }
 

@@ -11,6 +11,7 @@ use telegraft_formats::workload::counted;
 use crate::input::audit_row::is_violation;
 use crate::input::data::Data;
 use crate::input::definition::assign_variants;
+use crate::input::experiments::EXAM_SUITES;
 use crate::input::precedence;
 use crate::input::run::Run;
 use crate::input::stress::{Stress, StressOutcome};
@@ -45,8 +46,8 @@ impl Data {
         }
     }
 
-    /// Chooses the subject. A user's program comes before all other systems. Apart from that, the
-    /// first directory decides.
+    /// Chooses the subject. A user's program comes before all other systems, and then the system
+    /// of an exam. Apart from that, the first directory decides.
     pub(super) fn choose_subject(&mut self) {
         let systems = self.systems();
         let preferred = systems.iter().min_by_key(|(source, name)| {
@@ -55,12 +56,20 @@ impl Data {
             let position_in_suite = listed.iter().position(|other| other == name);
             (
                 !subject.is_program(),
+                !self.has_suite(*source, &EXAM_SUITES),
                 *source,
                 subject != Subject::Telegraft,
                 position_in_suite,
             )
         });
-        let Some(&(_, name)) = preferred else { return };
+        if let Some(&(_, name)) = preferred {
+            self.set_subject(self.subject_named(name));
+        }
+    }
+
+    pub(crate) fn set_subject(&mut self, subject: Subject) {
+        let systems = self.systems();
+        let name = subject.name();
         let directories = systems.iter().filter(|(_, system)| *system == name).count();
         let mut notes = Vec::new();
         if directories < systems.len() {
@@ -69,7 +78,8 @@ impl Data {
         if directories > 1 {
             notes.push(format!("The code of {name} may have changed, so its directories are not pooled. If several have the same experiment, the newest finished one counts, unless it is a draft. Violations are reported from all directories."));
         }
-        self.subject = self.subject_named(name);
+        self.subject = subject;
+        self.program_data = None;
         if self.subject.is_program() && !notes.is_empty() {
             self.unused.extend(notes);
             let selected = self.of_system(&self.subject);
@@ -127,20 +137,6 @@ impl Data {
             }
         }
         assign_variants(&mut selected);
-        selected
-    }
-
-    /// Returns the runs of some directories, as if no other had been read.
-    pub(crate) fn of_directories(&self, directories: &[usize]) -> Data {
-        let mut selected = self.with_only(|run| directories.contains(&run.source));
-        for source in (0..self.sources.len()).rev() {
-            if !directories.contains(&source) {
-                selected.remove_source(source);
-            }
-        }
-        assign_variants(&mut selected);
-        selected.program_data = None;
-        selected.choose_subject();
         selected
     }
 

@@ -11,12 +11,13 @@
 //! | `sections/` | what a report says |
 //! | `output/` | Markdown, HTML, JSON, LaTeX, CSV and the terminal |
 //! | `outline/` | the list of experiments, which every output renders |
-//! | `own.rs`, `combined/` | the report of one experiment, and that of several |
+//! | `configurations.rs`, `own.rs`, `combined/` | the report of one experiment, and that of several |
 //! | `user_table/`, `microbench/`, `imported.rs` | the reports of a user's table and of criterion's directory |
 //! | `query_commands.rs` | `telegraft table` and `telegraft plot`, from input to output |
 //! | `paper/` | a LaTeX project with a part of the report |
 
 mod combined;
+pub(crate) mod configurations;
 pub(crate) mod document;
 mod imported;
 pub(crate) mod microbench;
@@ -33,6 +34,7 @@ pub(crate) mod wording;
 
 use std::iter::zip;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 pub use imported::ForeignReport;
 pub use output::html::COLOURS;
@@ -48,9 +50,10 @@ use telegraft_formats::results::Percentile;
 use crate::AnalysisError;
 pub use crate::input::arguments::Arguments;
 pub use crate::input::criterion::is_criterion;
+use crate::input::data::Data;
 pub use crate::input::locate::{default_out, is_user_table};
 use document::{Document, TableId};
-use outline::{Entry, EntryKind, Outline};
+use outline::{Entry, Outline};
 use output::values::Values;
 use output::{earlier, files, json, markdown, values};
 use own::{OwnReport, OwnTerminal};
@@ -96,8 +99,9 @@ pub fn write_all(paths: &[PathBuf], out: &Path) -> Result<Report, AnalysisError>
 /// A report that is not yet written to files. It can be shown even if it cannot be written.
 #[derive(Debug)]
 pub struct Draft {
-    outline: Outline,
-    /// One for each entry of the outline.
+    whole: Arc<Data>,
+    entries: Vec<Entry>,
+    /// One for each entry.
     own_reports: Vec<OwnReport>,
     terminals: Vec<OwnTerminal>,
     /// The report on all, if there are several.
@@ -114,35 +118,31 @@ pub struct Draft {
 /// # Errors
 /// If a directory cannot be read.
 pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft, AnalysisError> {
-    let outline = Outline::read(arguments, percentiles)?;
-    let contexts: Vec<Context<'_>> = outline.entries.par_iter().map(Entry::context).collect();
-    let entries = || outline.entries.par_iter().zip(&contexts);
-    let own_reports = entries().map(|(entry, context)| {
+    let Outline { whole, entries, .. } = Outline::read(arguments, percentiles)?;
+    let contexts: Vec<Context<'_>> = entries.par_iter().map(Entry::context).collect();
+    let with_contexts = || entries.par_iter().zip(&contexts);
+    let own_reports = with_contexts().map(|(entry, context)| {
         let report = OwnReport::new(entry, context);
         let terminal = OwnTerminal::new(context, &report);
         (report, terminal)
     });
-    let values = entries().map(|(entry, context)| {
-        let has_prefix = contexts.len() > 1 && entry.kind != EntryKind::Questions;
-        let findings = match entry.kind {
-            EntryKind::Questions => Vec::new(),
-            EntryKind::Experiment | EntryKind::Comparison => finding::findings(context),
-        };
-        Values::new(
-            context,
-            has_prefix.then(|| entry.name.macro_prefix()),
-            &findings,
-        )
+    let values = with_contexts().map(|(entry, context)| {
+        let has_prefix = entries.len() > 1 && entry.part.is_experiment();
+        let prefix = has_prefix.then(|| entry.name.macro_prefix());
+        Values::new(context, prefix, &finding::findings(context))
     });
     let ((own_reports, terminals), values): ((Vec<_>, Vec<_>), Vec<_>) =
         rayon::join(|| own_reports.unzip(), || values.collect());
     let (combined, values) = if own_reports.len() == 1 {
         (None, values::file(&contexts[0], &values))
     } else {
-        let whole = Context::new(&outline.whole);
-        let summary = combined::summary(&whole, &own_reports);
-        let document = combined::document(&whole, &summary, &outline.entries, &own_reports);
-        (Some((summary, document)), values::file(&whole, &values))
+        let context = Context::new(&whole);
+        let summary = combined::summary(&context, &own_reports);
+        let (document, values) = rayon::join(
+            || combined::document(&whole, &summary, &entries, &own_reports),
+            || values::file(&context, &values),
+        );
+        (Some((summary, document)), values)
     };
     let report = match &combined {
         None => Report {
@@ -152,7 +152,7 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
         Some((summary, document)) => Report {
             markdown: markdown::markdown(document),
             terminal: combined::terminal::details(
-                &outline.whole,
+                &whole,
                 summary,
                 document,
                 &own_reports,
@@ -162,7 +162,8 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
     };
     drop(contexts);
     Ok(Draft {
-        outline,
+        whole,
+        entries,
         own_reports,
         terminals,
         combined,
@@ -206,7 +207,7 @@ impl Draft {
 
     /// Says which names of experiments have no effect.
     pub fn notes(&self) -> Vec<String> {
-        self.outline.whole.ignored_names()
+        self.whole.ignored_names()
     }
 
     /// Returns the summary as the commands print it: with a second table, and with ANSI escape
@@ -214,7 +215,13 @@ impl Draft {
     pub fn styled_summary(&self, end: &str) -> String {
         match &self.own_reports[..] {
             [only] => only.summary.styled(&self.terminals[0].layout, end),
-            several => combined::terminal::styled(self.summary(), several, &self.terminals, end),
+            several => combined::terminal::styled(
+                &self.whole,
+                self.summary(),
+                several,
+                &self.terminals,
+                end,
+            ),
         }
     }
 
@@ -223,15 +230,15 @@ impl Draft {
     /// # Errors
     /// If a `runs.csv` is not empty but has no readable run.
     pub fn json(&self) -> Result<String, AnalysisError> {
-        self.outline.whole.check_readable()?;
-        let entries = zip(&self.outline.entries, &self.own_reports);
+        self.whole.check_readable()?;
+        let entries = zip(&self.entries, &self.own_reports);
         let experiments = entries.map(|(entry, own)| json::Experiment {
             name: &own.name,
             findings: &own.findings,
             context: entry.context(),
         });
         Ok(json::report_json(
-            &self.outline.whole,
+            &self.whole,
             &experiments.collect::<Vec<_>>(),
             self.document(),
             self.summary(),
@@ -246,12 +253,8 @@ impl Draft {
     /// a `runs.csv` is not empty but has no readable run, if a file that is not from a report is in
     /// the way, or if the existing report has runs that can no longer be read.
     pub fn write(&self, out: &Path) -> Result<(), AnalysisError> {
-        let runs = self
-            .outline
-            .entries
-            .iter()
-            .flat_map(|entry| &entry.data.runs);
-        earlier::may_replace(&self.outline.whole, runs, out)?;
+        let runs = self.entries.iter().flat_map(|entry| &entry.data.runs);
+        earlier::may_replace(&self.whole, runs, out)?;
         files::write(
             self.document(),
             &self.report.markdown,

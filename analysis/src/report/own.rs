@@ -1,23 +1,25 @@
 //! The report of one experiment, as if no other had been given.
 
+use crate::report::configurations::Configurations;
 use crate::report::document::Document;
-use crate::report::outline::{Entry, EntryKind};
+use crate::report::outline::Entry;
 use crate::report::output::terminal;
 use crate::report::sections::compose::compose;
-use crate::report::sections::finding::{self, Form};
+use crate::report::sections::finding::{self, Form, Suite};
 use crate::report::sections::summary::{Layout, Summary};
 use crate::report::wording::context::Context;
-use crate::report::wording::precedence::Precedence;
 
-/// The list of experiments has this many answers to the questions. Their section has all.
+/// The list of experiments has this many answers of a built-in suite. Its section has all.
 const MAX_ANSWERS: usize = 3;
 
 #[derive(Debug)]
 pub(crate) struct OwnReport {
     /// The experiment's name, as the user spelled it.
     pub(crate) name: String,
+    /// The NAME in its files.
+    pub(crate) id: String,
     pub(crate) is_search: bool,
-    pub(crate) precedence: Precedence,
+    pub(crate) configurations: Configurations,
     pub(crate) summary: Summary,
     pub(crate) document: Document,
     /// Its result in short, for a list of experiments. There is at least one text.
@@ -30,7 +32,8 @@ impl OwnReport {
         OwnReport {
             name: entry.name.readable.clone(),
             is_search: context.data.has_search(),
-            precedence: Precedence::of_results(context),
+            id: entry.name.id.clone(),
+            configurations: Configurations::new(context),
             document: compose(context, &summary),
             findings: short_findings(entry, context, &summary),
             summary,
@@ -64,17 +67,14 @@ impl OwnTerminal {
 }
 
 fn short_findings(entry: &Entry, context: &Context<'_>, summary: &Summary) -> Vec<String> {
-    if entry.kind == EntryKind::Questions {
-        let answers = summary.answers.iter().take(MAX_ANSWERS);
-        let answers: Vec<String> = answers.map(|answer| answer.text.clone()).collect();
-        // Stress runs have only their verdict.
-        return match answers[..] {
-            [] => vec![summary.verdict.clone()],
-            _ => answers,
-        };
+    if !entry.part.is_experiment() {
+        return vec![summary.verdict.clone()];
     }
-    vec![match &finding::findings(context)[..] {
-        [] => "There is no valid run.".to_owned(),
-        all => finding::paragraph_in(Form::Short, &all[..1], &[]),
-    }]
+    let findings = finding::results(context);
+    if findings.is_empty() {
+        return vec!["There is no valid run.".to_owned()];
+    }
+    let count = Suite::of(context).map_or(1, |_| MAX_ANSWERS);
+    let short = |one| finding::paragraph_in(Form::Short, one, &[]);
+    findings.chunks(1).take(count).map(short).collect()
 }

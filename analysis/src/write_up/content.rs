@@ -1,13 +1,13 @@
 //! Looks up what markers ask for in a report.
 
-use std::path::Path;
-
 use super::error::Problem;
 use super::markers::{MarkerKind, Request};
 use super::value::value;
 use super::warning::Concern;
 use crate::report::document::text::{escape, first_sentence};
-use crate::report::document::{Block, Document, Figure, MARK, Section, Table, Text};
+use crate::report::document::{
+    Block, Document, Figure, MARK, Section, Table, Text, split_qualified,
+};
 use crate::report::quotable::Quotable;
 
 /// The link target of a figure, and what its author must know about it.
@@ -22,14 +22,13 @@ pub(super) struct Content {
     pub(super) concerns: Vec<Concern>,
 }
 
-/// Returns the content of a marker in the write-up `file`.
+/// Returns the content of a marker.
 ///
 /// # Errors
 /// If the report has nothing with this name, a key fits several values, or a figure's file is missing.
 pub(super) fn content(
     report: &Quotable,
     request: Request<'_>,
-    file: &Path,
     link: &mut FindLink<'_>,
 ) -> Result<Content, Problem> {
     let report = match request.experiment() {
@@ -42,7 +41,7 @@ pub(super) fn content(
         MarkerKind::Table => table(document, name)?.for_readers().markdown_with_caption(),
         MarkerKind::Figure => return figure(document, name, link),
         MarkerKind::Findings => findings(document, name)?,
-        MarkerKind::Value => return value(report, name, file),
+        MarkerKind::Value => return value(report, name),
     };
     Ok(Content {
         markdown,
@@ -50,7 +49,7 @@ pub(super) fn content(
     })
 }
 
-fn experiment<'a>(report: &'a Quotable, name: &str) -> Result<&'a Quotable, Problem> {
+pub(super) fn experiment<'a>(report: &'a Quotable, name: &str) -> Result<&'a Quotable, Problem> {
     let all = report.experiments.iter().chain([report]);
     let named = all.filter_map(|one| Some((one.name.as_deref()?, one)));
     find("experiment", name, named)
@@ -63,7 +62,7 @@ pub(super) fn table<'a>(document: &'a Document, name: &str) -> Result<&'a Table,
 
 fn figure(document: &Document, name: &str, link: &mut FindLink<'_>) -> Result<Content, Problem> {
     let figures = document.figures().into_iter();
-    let figure = find("figure", name, figures.map(|one| (&*one.name, one)))?;
+    let figure = find_in_experiments("figure", name, figures.map(|one| (&*one.name, one)))?;
     let (target, concern) = link(figure)?;
     let alt = escape(first_sentence(&figure.alt)).replace(']', "\\]");
     let title = escape(figure.title.trim_end_matches('.'));
@@ -80,7 +79,7 @@ fn findings(document: &Document, anchor: &str) -> Result<String, Problem> {
     let sections = [&summary].into_iter().chain(document.all_sections());
     let lists = sections.map(|section| (&*section.anchor, list_items(section)));
     let lists = lists.filter(|(_, items)| !items.is_empty());
-    Ok(find("section with findings", anchor, lists)?.join("\n"))
+    Ok(find_in_experiments("section with findings", anchor, lists)?.join("\n"))
 }
 
 /// Returns the findings of a section as Markdown.
@@ -105,6 +104,30 @@ fn list_items(section: &Section) -> Vec<String> {
         }
     }
     [warnings, list].concat()
+}
+
+/// Like [`find`], but a name may also lack the NAME of the only experiment that has it.
+fn find_in_experiments<'n, T>(
+    item: &str,
+    name: &str,
+    candidates: impl Iterator<Item = (&'n str, T)>,
+) -> Result<T, Problem> {
+    let candidates: Vec<(&str, T)> = candidates.collect();
+    let names = || candidates.iter().map(|(other, _)| *other);
+    let is_meant = |other: &&str| split_qualified(other).is_some_and(|(plain, _)| plain == name);
+    let name = match names().filter(is_meant).collect::<Vec<_>>()[..] {
+        _ if names().any(|other| other == name) => name,
+        [] => name,
+        [only] => only,
+        ref several => {
+            return Err(Problem::AmbiguousName {
+                item: item.to_owned(),
+                name: name.to_owned(),
+                names: several.iter().copied().map(str::to_owned).collect(),
+            });
+        }
+    };
+    find(item, name, candidates.into_iter())
 }
 
 /// Returns the first candidate with this name. The error says what kind of `item` they are.

@@ -67,6 +67,16 @@ pub enum Problem {
         /// The names that exist.
         known: Vec<String>,
     },
+    /// Several experiments have a figure or a section with this name.
+    #[error("several experiments have a {item} `{name}`; {}", describe_keys(names))]
+    AmbiguousName {
+        /// What the marker asks for.
+        item: String,
+        /// The name in the marker.
+        name: String,
+        /// Its name in each experiment.
+        names: Vec<String>,
+    },
     /// A key fits several values.
     #[error("`{key}` fits {count} values; {}", describe_keys(keys))]
     AmbiguousKey {

@@ -193,7 +193,7 @@ impl Results {
     /// Returns what a marker asks for. A plot that must be written for it is added to `copies`.
     fn content(&self, request: Request<'_>, copies: &mut PlotCopies) -> Result<Content, Problem> {
         let mut link = |figure: &Figure| self.link(figure, copies);
-        content(&self.report, request, &self.file, &mut link)
+        content(&self.report, request, &mut link)
     }
 
     /// The link has a concern if the report has another plot.
@@ -265,7 +265,7 @@ fn replace(file: &Path, text: &str) -> io::Result<()> {
 }
 
 /// Returns the relative path from a file to a directory, which need not exist.
-pub(super) fn relative(file: &Path, to: &Path) -> PathBuf {
+fn relative(file: &Path, to: &Path) -> PathBuf {
     let [from, to] = [file, to].map(resolved);
     let from: Vec<Component<'_>> = from.parent().unwrap_or(&from).components().collect();
     let to: Vec<Component<'_>> = to.components().collect();

@@ -1,7 +1,6 @@
 //! Finds the rows of a table that a key fits.
 
 use crate::report::document::{Cell, ColumnKind, Table};
-use crate::report::wording::precedence::Precedence;
 
 /// The keys of a table's rows.
 pub(super) struct RowKeys {
@@ -14,7 +13,7 @@ pub(super) struct RowKeys {
 }
 
 impl RowKeys {
-    pub(super) fn new(table: &Table, precedence: Precedence) -> Self {
+    pub(super) fn new(table: &Table, is_built_in_suite: bool) -> Self {
         let stored_keys: Vec<String> = table.rows.iter().map(|row| row_key(table, row)).collect();
         RowKeys {
             keys: stored_keys
@@ -22,7 +21,7 @@ impl RowKeys {
                 .map(|key| without_checksums(key))
                 .collect(),
             stored_keys,
-            main_rows: (precedence != Precedence::None).then(|| table.preferred_rows.clone()),
+            main_rows: is_built_in_suite.then(|| table.preferred_rows.clone()),
         }
     }
 
@@ -104,6 +103,6 @@ fn without_checksums(key: &str) -> String {
 }
 
 /// Returns `key` with `x` instead of `×`, which is hard to type.
-fn normalized(key: &str) -> String {
+pub(super) fn normalized(key: &str) -> String {
     key.trim().replace('×', "x")
 }

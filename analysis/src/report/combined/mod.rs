@@ -4,24 +4,22 @@
 //! | file | contents |
 //! |---|---|
 //! | `tables.rs` | one table with the rows of several experiments |
-//! | `shared.rs` | the sections on all experiments, such as the method |
 //! | `terminal.rs` | the experiments in short |
 
-mod shared;
 mod tables;
 pub(super) mod terminal;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 
+use rayon::prelude::*;
 use telegraft_formats::results::Problem;
 
 use crate::input::data::Data;
 use crate::lists::{grouped_by, listed, up_to};
-use crate::report::document::{Block, Document, Figure, Link, Section, Table, Text, qualified};
-use crate::report::outline::{Entry, EntryKind};
+use crate::report::document::{Block, Document, Link, Section, Text, qualified};
+use crate::report::outline::Entry;
 use crate::report::own::OwnReport;
 use crate::report::sections::answers::Answer;
-use crate::report::sections::reproduce;
 use crate::report::sections::summary::{self, Row, Summary};
 use crate::report::wording::context::Context;
 
@@ -40,8 +38,7 @@ pub(super) fn summary(whole: &Context<'_>, reports: &[OwnReport]) -> Summary {
         });
         by_experiment(all, reports.len())
     };
-    let skipped = skipped_paths(whole.data).map(|problem| format!("Problem in {problem}."));
-    let mut warnings: Vec<Text> = skipped.map(Text::warning).collect();
+    let mut warnings = common_warnings(whole.data);
     warnings.extend(sentences(|own| &own.warnings, as_warning));
     let notes = sentences(|own| &own.notes, |note| Text::plain(note));
     let mut summary = Summary {
@@ -73,6 +70,11 @@ pub(super) fn summary(whole: &Context<'_>, reports: &[OwnReport]) -> Summary {
 /// Marks a warning of a [`Summary`], which has its mark only as a character.
 fn as_warning(sentence: &str) -> Text {
     Text::warning(Text::plain(sentence).unmarked().content())
+}
+
+fn common_warnings(whole: &Data) -> Vec<Text> {
+    let warning = |problem| Text::warning(format!("Problem in {problem}."));
+    skipped_paths(whole).map(warning).collect()
 }
 
 /// Returns the problems that belong to no directory, and so to no experiment.
@@ -112,160 +114,104 @@ fn attributed(mut same: Vec<Named<'_, Text>>, all: usize) -> Text {
 
 /// Returns the report with a section for each experiment.
 pub(super) fn document(
-    whole: &Context<'_>,
+    whole: &Data,
     summary: &Summary,
     entries: &[Entry],
     reports: &[OwnReport],
 ) -> Document {
-    let files = Files::new(reports);
-    let mut sections = Vec::new();
+    let (sections, files): (Vec<Section>, _) = rayon::join(
+        || (entries, reports).into_par_iter().map(section).collect(),
+        || files_with_plain_names(reports),
+    );
     let mut links = Vec::new();
-    for (entry, report) in entries.iter().zip(reports) {
-        let section = files.section(entry, report);
+    for (section, report) in sections.iter().zip(reports) {
         links.extend(report.findings.iter().map(|finding| Link {
             section: (section.anchor.clone(), section.title.clone()),
             text: Text::plain(finding),
         }));
-        sections.push(section);
     }
-    let mut lead = Section::new("", "");
+    let mut lead = Section::default();
     let verdict = Text::plain(&summary.verdict);
     lead.blocks.push(Block::Answer(verdict));
-    lead.warnings(
-        summary
-            .warnings
-            .iter()
-            .map(|text| as_warning(text))
-            .collect(),
-    );
+    lead.warnings(common_warnings(whole));
     lead.blocks.push(Block::Links(links));
     let names = reports.iter().map(|report| report.name.clone()).collect();
     let title = format!("Telegraft: {}", up_to(MAX_NAMES_IN_TITLE, names));
     let mut document = Document::new(title, lead.blocks);
-    let shared = shared::sections(reports, &summary.verdict, &files.tables);
-    for section in sections.into_iter().chain(shared) {
-        document.section(section);
-    }
-    document.section(reproduce::section(whole));
-    let rest = files.rest(&document, entries, reports);
-    document.section(rest);
+    document.sections = sections;
+    document.section(files);
     document
 }
 
-/// The names of the tables and plots. A name that several experiments have is never that of only one
-/// of them, so that no file changes its meaning with the order of the directories.
-struct Files {
-    /// Each table, with the rows of all experiments that have it.
-    tables: Vec<Table>,
-    /// How many experiments have a table of each name.
-    table_counts: HashMap<String, usize>,
-    figure_counts: HashMap<String, usize>,
+/// Returns the experiment's own report, with its NAME in all names that a page or a directory has only once.
+fn section((entry, report): (&Entry, &OwnReport)) -> Section {
+    let mut section = Section {
+        is_experiment: true,
+        blocks: report.document.lead.clone(),
+        sections: report.document.sections.clone(),
+        ..Section::new(&format!("experiment-{}", report.id), report.title())
+    };
+    let directories = entry.data.sources.iter().map(|source| &source.name);
+    let directories = listed(directories, "and");
+    let is_facts = |block: &&mut Block| matches!(block, Block::Facts(_));
+    if let Some(Block::Facts(facts)) = section.blocks.iter_mut().rfind(is_facts)
+        && directories != report.name
+    {
+        facts.push(("Directories".to_owned(), Text::plain(directories)));
+    }
+    qualify_headings(&mut section.sections, report);
+    section.edit_blocks(&|block| match block {
+        Block::Table(table) | Block::FileOnlyTable(table) => {
+            table.name = qualified(&table.name, &report.id);
+        }
+        Block::Figure(figure) | Block::FileOnlyFigure(figure) => {
+            figure.rename(qualified(&figure.name, &report.id));
+        }
+        Block::Links(links) => {
+            for (anchor, title) in links.iter_mut().map(|link| &mut link.section) {
+                qualify_heading(anchor, title, report);
+            }
+        }
+        _ => {}
+    });
+    section
 }
 
-impl Files {
-    fn new(reports: &[OwnReport]) -> Files {
-        let tables = reports.iter().flat_map(|report| {
-            let own = report.document.tables().into_iter();
-            own.map(|table| (&*report.name, table))
-        });
-        let tables = grouped_by(tables, |(_, table)| table.name.clone());
-        let mut figure_counts = HashMap::new();
-        for figure in reports.iter().flat_map(|report| report.document.figures()) {
-            *figure_counts.entry(figure.name.clone()).or_default() += 1;
-        }
-        Files {
-            table_counts: tables
-                .iter()
-                .map(|same| (same[0].1.name.clone(), same.len()))
-                .collect(),
-            tables: tables.iter().map(|same| tables::joined(same)).collect(),
-            figure_counts,
-        }
+fn qualify_headings(sections: &mut [Section], report: &OwnReport) {
+    for section in sections {
+        qualify_heading(&mut section.anchor, &mut section.title, report);
+        qualify_headings(&mut section.sections, report);
     }
+}
 
-    /// Returns what the experiment's own report begins with. The questions keep their sections too.
-    fn section(&self, entry: &Entry, report: &OwnReport) -> Section {
-        let own = &report.document;
-        let mut section = Section::new(&format!("experiment-{}", entry.name.id), report.title());
-        section.is_experiment = true;
-        let is_repeated_verdict = |block: &Block| {
-            matches!(block, Block::Answer(text) if text.content() == report.summary.verdict)
-                && report.summary.consistent == Some(true)
-        };
-        let lead = own.lead.iter().filter(|block| !is_repeated_verdict(block));
-        section.blocks.extend(lead.cloned());
-        let directories = entry.data.sources.iter().map(|source| &source.name);
-        let directories = listed(directories, "and");
-        if let Some(Block::Facts(facts)) = section.blocks.iter_mut().rfind(|block| is_facts(block))
-            && directories != report.name
-        {
-            facts.push(("Directories".to_owned(), Text::plain(directories)));
-        }
-        if entry.kind == EntryKind::Questions {
-            section.sections = shared::without(&own.sections);
-        } else {
-            section.blocks = section.blocks.into_iter().filter_map(standalone).collect();
-        }
-        section.edit_blocks(&|block| match block {
-            Block::Table(table) | Block::FileOnlyTable(table)
-                if entry.kind != EntryKind::Questions || self.table_counts[&table.name] > 1 =>
-            {
-                table.name = qualified(&table.name, &entry.name.id);
-            }
-            Block::Figure(figure) | Block::FileOnlyFigure(figure) => self.rename(figure, entry),
-            _ => {}
-        });
-        section
-    }
+/// Markdown links to a heading by its words, so these must be unique too.
+fn qualify_heading(anchor: &mut String, title: &mut String, report: &OwnReport) {
+    *anchor = qualified(anchor, &report.id);
+    *title += &format!(" ({})", report.name);
+}
 
-    /// The plots of the questions keep their names, whatever experiments are added.
-    fn rename(&self, figure: &mut Figure, entry: &Entry) {
-        if self.figure_counts[&figure.name] > 1 && entry.kind != EntryKind::Questions {
-            figure.rename(qualified(&figure.name, &entry.name.id));
+/// Returns the section with the joined tables, and with the plots that only one experiment has. So no
+/// file changes its meaning with the order of the directories.
+fn files_with_plain_names(reports: &[OwnReport]) -> Section {
+    let tables = reports.iter().flat_map(|report| {
+        let own = report.document.tables().into_iter();
+        own.map(move |table| (report, table))
+    });
+    let tables = grouped_by(tables, |(_, table)| table.name.clone());
+    let joined = tables.par_iter().map(|same| tables::joined(same, reports));
+    let mut blocks: Vec<Block> = joined.map(Block::FileOnlyTable).collect();
+    let figures = reports.iter().flat_map(|report| report.document.figures());
+    for same in grouped_by(figures, |figure| figure.name.clone()) {
+        if let [only] = same[..] {
+            blocks.push(Block::FileOnlyFigure(only.clone()));
         }
     }
-
-    /// Returns a section that has the tables and plots which the `document` lacks, as files only.
-    fn rest(&self, document: &Document, entries: &[Entry], reports: &[OwnReport]) -> Section {
-        let mut blocks = Vec::new();
-        let shown: HashSet<&String> = document.tables().iter().map(|table| &table.name).collect();
-        let tables = self
-            .tables
-            .iter()
-            .filter(|table| !shown.contains(&table.name));
-        blocks.extend(tables.cloned().map(Block::FileOnlyTable));
-        let shown: HashSet<&String> = document.figures().iter().map(|plot| &plot.name).collect();
-        for (entry, report) in entries.iter().zip(reports) {
-            for figure in report.document.figures() {
-                let mut figure = figure.clone();
-                self.rename(&mut figure, entry);
-                if !shown.contains(&figure.name) {
-                    blocks.push(Block::FileOnlyFigure(figure));
-                }
-            }
-        }
-        let mut section = Section::new("files", "Further tables and plots");
-        section.paragraph(Text::parse(FILES));
-        section.folded("Tables", blocks);
-        section
-    }
+    let mut section = Section::new("files", "Tables of all experiments");
+    section.paragraph(Text::parse(FILES));
+    section.folded("Tables", blocks);
+    section
 }
 
 const FILES: &str = "\
-`tables/` and `plots/` also have the other tables and plots of each experiment. The column `experiment` \
-names the experiment of a row. `telegraft report DIR` shows all of one experiment on a page.";
-
-fn is_facts(block: &Block) -> bool {
-    matches!(block, Block::Facts(_))
-}
-
-/// Returns a block of a report's beginning as it is without the sections that follow there.
-fn standalone(block: Block) -> Option<Block> {
-    match block {
-        Block::Links(links) => Some(Block::List(
-            links.into_iter().map(|link| link.text).collect(),
-        )),
-        Block::FileOnlyTable(_) => None,
-        block => Some(block),
-    }
-}
+These files join the experiments' tables of one name. The column `experiment` names the experiment of a row. \
+Run the commands on this page in the parent of the result directories.";

@@ -1,16 +1,15 @@
 //! Joins the tables that have the same name in the reports of several experiments.
 
-use super::{Named, by_experiment};
-use crate::lists::distinct;
+use super::by_experiment;
+use crate::lists::{distinct, listed};
 use crate::report::document::{
     Cell, Column, EXPERIMENT_COLUMN, Role, Table, Text, set_up_sentence,
 };
+use crate::report::own::OwnReport;
 
-const LACKING_NOTE: &str =
-    "If a setting does not vary within an experiment, its rows have a dash for that setting.";
-
-/// Returns a table with the rows of all. It has the columns of all, and then one for the experiment.
-pub(super) fn joined(tables: &[Named<'_, &Table>]) -> Table {
+/// Returns a table with the rows of `tables`. It has their columns, and then one for the experiment.
+/// `all` also has the experiments that lack this table.
+pub(super) fn joined(tables: &[(&OwnReport, &Table)], all: &[OwnReport]) -> Table {
     let first = tables[0].1;
     let columns = columns(tables);
     let has_one_caption = tables
@@ -28,8 +27,8 @@ pub(super) fn joined(tables: &[Named<'_, &Table>]) -> Table {
         joined.own_title = first.own_title.clone();
     }
     let mut notes = Vec::new();
-    for &(name, table) in tables {
-        append(&mut joined, name, table);
+    for &(report, table) in tables {
+        append(&mut joined, report, table);
         let title = table.own_title.as_ref().filter(|_| !has_one_title);
         let title = title.map(|title| Text::plain(format!("{title}.")));
         let caption = (!has_one_caption).then(|| table.caption.clone());
@@ -40,23 +39,23 @@ pub(super) fn joined(tables: &[Named<'_, &Table>]) -> Table {
         let own = own.chain(set_up).chain(conditions);
         notes.extend(
             own.filter(|text| !text.content().is_empty())
-                .map(|text| (name, text)),
+                .map(|text| (&*report.name, text)),
         );
     }
     joined.notes = by_experiment(notes, tables.len());
-    let lacks = |column: &Column| {
-        let mut all = tables.iter();
-        column.is_setting && all.any(|(_, table)| table.position(&column.key).is_none())
-    };
-    if columns.iter().any(lacks) {
-        joined.notes.push(Text::plain(LACKING_NOTE));
+    let has_table = |report: &&OwnReport| tables.iter().any(|(one, _)| one.id == report.id);
+    let lacking = all.iter().filter(|report| !has_table(report));
+    let lacking = listed(lacking.map(|report| &report.name), "or");
+    if !lacking.is_empty() {
+        let note = format!("The report of {lacking} has no such table.");
+        joined.notes.push(Text::plain(note));
     }
     joined
 }
 
 /// The columns that name a row in any table come first. Readers see all of these, because a column that
 /// is constant in one table may vary in the joined one.
-fn columns(tables: &[Named<'_, &Table>]) -> Vec<Column> {
+fn columns(tables: &[(&OwnReport, &Table)]) -> Vec<Column> {
     let names = tables
         .iter()
         .flat_map(|(_, table)| &table.columns[..table.name_columns()])
@@ -78,18 +77,24 @@ fn columns(tables: &[Named<'_, &Table>]) -> Vec<Column> {
     columns
 }
 
-fn append(joined: &mut Table, name: &str, table: &Table) {
+fn append(joined: &mut Table, report: &OwnReport, table: &Table) {
     let offset = joined.rows.len();
+    let names = joined.name_columns();
     let columns = joined.columns.iter();
     let positions: Vec<Option<usize>> = columns.map(|column| table.position(&column.key)).collect();
-    for row in &table.rows {
-        let cell = |at: &Option<usize>| at.map_or(Cell::Unknown, |at| row[at].clone());
-        let mut cells: Vec<Cell> = positions.iter().map(cell).collect();
-        *cells.last_mut().expect("it is the experiment's") = Cell::text(name);
+    for (nth, row) in table.rows.iter().enumerate() {
+        let cell = |(at, position): (usize, &Option<usize>)| match position {
+            Some(position) => row[*position].clone(),
+            None if at < names => report
+                .configurations
+                .cell(table, nth, &joined.columns[at].key),
+            None => Cell::Unknown,
+        };
+        let mut cells: Vec<Cell> = positions.iter().enumerate().map(cell).collect();
+        *cells.last_mut().expect("it is the experiment's") = Cell::text(&report.name);
         joined.row(cells);
     }
     let moved = |rows: &[usize]| rows.iter().map(|at| at + offset).collect::<Vec<_>>();
-    joined.preferred_rows.extend(moved(&table.preferred_rows));
     joined.fixed_rate_rows.extend(moved(&table.fixed_rate_rows));
     let shown = table.shown_by_row.iter().cloned();
     joined

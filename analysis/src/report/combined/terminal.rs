@@ -2,26 +2,28 @@
 
 use std::iter::zip;
 
-use super::skipped_paths;
+use super::{common_warnings, skipped_paths};
 use crate::input::data::Data;
 use crate::report::document::text::{one_line, wrap};
-use crate::report::document::{Document, MARK};
+use crate::report::document::{Document, MARK, Text};
 use crate::report::output::summary::{heading, paragraphs, warnings};
 use crate::report::own::{OwnReport, OwnTerminal};
 use crate::report::sections::summary::Summary;
 
-/// Returns the verdict and the warnings, and then each experiment's finding, main table and facts.
+/// Returns the verdict, and then each experiment's warnings, finding, main table and facts.
 pub(in crate::report) fn styled(
+    whole: &Data,
     summary: &Summary,
     reports: &[OwnReport],
     terminals: &[OwnTerminal],
     end: &str,
 ) -> String {
-    let mut parts = vec![summary.styled_verdict() + &warnings(&summary.warnings)];
+    let common: Vec<String> = common_warnings(whole).iter().map(Text::terminal).collect();
+    let mut parts = vec![summary.styled_verdict() + &warnings(&common)];
     for (report, terminal) in zip(reports, terminals) {
         let lines = report.findings.iter().flat_map(|finding| wrap(finding, ""));
         let findings: String = lines.map(|line| line + "\n").collect();
-        parts.push(heading(&report.title()) + &findings);
+        parts.push(heading(&report.title()) + &warnings(&report.summary.warnings) + &findings);
         // The probes of a search are not its result.
         if !report.is_search {
             let (table, _) = report.summary.main_table(&terminal.layout);

@@ -21,7 +21,9 @@ pub(crate) use table::{
     BEYOND_TIMEOUT, Cell, Column, ColumnKind, FEW_SAMPLES, MARK, Table, UNKNOWN, are_unknown,
 };
 pub(crate) use text::{Span, Text};
-pub(crate) use titles::{EXPERIMENT_COLUMN, MICROBENCH_PREFIX, TableId, qualified};
+pub(crate) use titles::{
+    EXPERIMENT_COLUMN, MICROBENCH_PREFIX, TableId, qualified, split_qualified,
+};
 
 use crate::lists::grouped_by;
 use crate::plots::svg::svg;
@@ -291,6 +293,11 @@ impl Section {
         }
     }
 
+    /// Returns its figures, also those in folds and in its sections.
+    pub(crate) fn figures_within(&self) -> Vec<&Figure> {
+        figures(all_blocks(&self.blocks, &self.sections))
+    }
+
     /// Edits its blocks, also those in folds and in its sections.
     pub(crate) fn edit_blocks(&mut self, edit: &dyn Fn(&mut Block)) {
         edit_blocks(&mut self.blocks, &mut self.sections, edit);
@@ -307,6 +314,29 @@ fn edit_blocks(blocks: &mut [Block], sections: &mut [Section], edit: &dyn Fn(&mu
     for section in sections {
         section.edit_blocks(edit);
     }
+}
+
+/// Returns all blocks in order, with the content of each folded block in its place.
+fn all_blocks<'d>(first: &'d [Block], sections: &'d [Section]) -> Vec<&'d Block> {
+    let mut all = Vec::new();
+    for block in first {
+        match block {
+            Block::Folded { blocks, .. } => all.extend(all_blocks(blocks, &[])),
+            block => all.push(block),
+        }
+    }
+    for section in sections {
+        all.extend(all_blocks(&section.blocks, &section.sections));
+    }
+    all
+}
+
+fn figures(blocks: Vec<&Block>) -> Vec<&Figure> {
+    let figures = blocks.into_iter().filter_map(|block| match block {
+        Block::Figure(figure) | Block::FileOnlyFigure(figure) => Some(figure),
+        _ => None,
+    });
+    figures.collect()
 }
 
 impl Document {
@@ -328,7 +358,8 @@ impl Document {
 
     /// Returns all tables, in order.
     pub(crate) fn tables(&self) -> Vec<&Table> {
-        let tables = self.blocks().filter_map(|block| match block {
+        let blocks = all_blocks(&self.lead, &self.sections).into_iter();
+        let tables = blocks.filter_map(|block| match block {
             Block::Table(table) | Block::FileOnlyTable(table) => Some(table),
             _ => None,
         });
@@ -343,11 +374,7 @@ impl Document {
 
     /// Returns all figures, in order.
     pub(crate) fn figures(&self) -> Vec<&Figure> {
-        let figures = self.blocks().filter_map(|block| match block {
-            Block::Figure(figure) | Block::FileOnlyFigure(figure) => Some(figure),
-            _ => None,
-        });
-        figures.collect()
+        figures(all_blocks(&self.lead, &self.sections))
     }
 
     /// Returns the content before the first section as a section, for formats that look up findings
@@ -366,17 +393,5 @@ impl Document {
             [section].into_iter().chain(inner).collect()
         }
         self.sections.iter().flat_map(with_inner)
-    }
-
-    /// Returns all blocks in order, with the content of each folded block in its place.
-    fn blocks(&self) -> impl Iterator<Item = &Block> {
-        fn unfolded(block: &Block) -> Vec<&Block> {
-            match block {
-                Block::Folded { blocks, .. } => blocks.iter().flat_map(unfolded).collect(),
-                block => vec![block],
-            }
-        }
-        let section_blocks = self.all_sections().flat_map(|section| &section.blocks);
-        self.lead.iter().chain(section_blocks).flat_map(unfolded)
     }
 }

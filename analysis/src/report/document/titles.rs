@@ -91,9 +91,14 @@ pub(crate) const EXPERIMENT_COLUMN: &str = "experiment";
 /// No table and no experiment has this in its name.
 const BEFORE_EXPERIMENT: &str = "--";
 
-/// Returns the name of one experiment's table or plot.
+/// Returns the name of one experiment's table, plot or section.
 pub(crate) fn qualified(name: &str, experiment: &str) -> String {
     format!("{name}{BEFORE_EXPERIMENT}{experiment}")
+}
+
+/// Returns the parts of a [`qualified`] name.
+pub(crate) fn split_qualified(name: &str) -> Option<(&str, &str)> {
+    name.rsplit_once(BEFORE_EXPERIMENT)
 }
 
 impl TableId {

@@ -1,5 +1,5 @@
 //! Divides the results into experiments. Every output of `telegraft report` renders this list, so
-//! none pools the trials of two experiments.
+//! what an experiment shows depends only on its own directories.
 //!
 //! | file | contents |
 //! |---|---|
@@ -9,84 +9,54 @@
 pub(crate) mod names;
 mod part;
 
+use std::iter::zip;
 use std::sync::Arc;
 
-pub(crate) use part::{Part, PartReport, main_system_context};
+pub(crate) use part::{Part, PartReport};
 use telegraft_formats::results::Percentile;
 
-use crate::AnalysisError;
 use crate::input::arguments::Arguments;
 use crate::input::data::Data;
 use crate::input::gather::Directories;
+use crate::input::precedence;
 use crate::report::wording::context::Context;
+use crate::{AnalysisError, MAX_EXPERIMENTS};
 use names::{Name, Written};
 
-/// No reader follows more experiments, and a mistaken wildcard must not fill the disk.
-pub(crate) const MAX_EXPERIMENTS: usize = 250;
+/// Without an exam, these built-in suites answer some of a paper's questions.
+const SUITES_ON_REPLICAS: [&str; 2] = ["replicas", "default"];
 
 /// The experiments in some results.
-#[derive(Debug)]
 pub(crate) struct Outline {
     /// All directories. The consistency verdict covers them.
     pub(crate) whole: Arc<Data>,
-    /// The results that answer the questions of the built-in suites. It may have no directory.
-    pub(crate) questions: Part,
-    /// The other experiments, in the order of the command line.
-    pub(crate) experiments: Vec<Part>,
-    /// What a report shows, in the order of the command line. There is at least one.
+    /// The sections of a report, in the order of the command line. There is at least one.
     pub(crate) entries: Vec<Entry>,
+    /// `None` if there is only one.
+    directories: Option<Directories>,
+    percentiles: Vec<Percentile>,
 }
 
-/// The questions or an experiment, with the other systems that a report compares with it.
+/// An experiment, or else all stress runs and situations.
 #[derive(Debug)]
 pub(crate) struct Entry {
     pub(crate) name: Name,
+    pub(crate) part: Part,
+    /// The part, with the directories that a report attaches to it, such as those of other systems.
     pub(crate) data: Arc<Data>,
-    pub(crate) kind: EntryKind,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum EntryKind {
-    Questions,
-    Experiment,
-    /// An experiment with directories that have only other systems.
-    Comparison,
 }
 
 impl Entry {
     pub(crate) fn context(&self) -> Context<'_> {
-        match self.kind {
-            EntryKind::Experiment => Context::of_experiment(&self.data),
-            EntryKind::Questions | EntryKind::Comparison => Context::new(&self.data),
-        }
-    }
-}
-
-/// Gives any directories their own [`Data`], without reading a file again.
-struct Selector<'a> {
-    whole: &'a Arc<Data>,
-    /// `None` if there is only one.
-    directories: Option<Directories>,
-    percentiles: &'a [Percentile],
-}
-
-impl Selector<'_> {
-    /// Returns the results of these sources of the whole, as if nothing else had been read.
-    fn select(&self, sources: &[usize]) -> Arc<Data> {
-        let is_whole = sources.iter().copied().eq(0..self.whole.sources.len());
-        match &self.directories {
-            _ if sources.is_empty() => Arc::default(),
-            Some(directories) if !is_whole => {
-                let positions = sources.iter().map(|at| self.whole.sources[*at].position);
-                let data = directories.select(positions).gather();
-                Arc::new(data.with_percentiles(self.percentiles))
-            }
-            _ => Arc::clone(self.whole),
+        if self.has_attachments() {
+            Context::new(&self.data)
+        } else {
+            Context::of_experiment(&self.data)
         }
     }
 
-    fn part(&self, sources: Vec<usize>) -> Part {
-        Part::new(self.whole, self.select(&sources), sources)
+    pub(crate) fn has_attachments(&self) -> bool {
+        self.data.sources.len() > self.part.directories.len()
     }
 }
 
@@ -99,37 +69,135 @@ impl Outline {
         arguments: &Arguments,
         percentiles: &[Percentile],
     ) -> Result<Outline, AnalysisError> {
-        Outline::read_with(arguments, percentiles, |directories| directories)
+        let directories = Directories::read(&arguments.paths)?;
+        Outline::new(directories, arguments, percentiles, &Written::default())
     }
 
-    /// Like [`read`](Self::read), but lets `prepare` change the directories first.
-    pub(crate) fn read_with(
+    /// Like [`Self::read`]. An experiment keeps a name for which the author has `written` a file, and
+    /// hosts lose theirs, which may reveal the author to a reviewer.
+    pub(crate) fn for_paper(
         arguments: &Arguments,
         percentiles: &[Percentile],
-        prepare: fn(Directories) -> Directories,
+        written: &Written,
+    ) -> Result<Outline, AnalysisError> {
+        let directories = Directories::read(&arguments.paths)?.with_numbered_hosts();
+        Outline::new(directories, arguments, percentiles, written)
+    }
+
+    fn new(
+        directories: Directories,
+        arguments: &Arguments,
+        percentiles: &[Percentile],
+        written: &Written,
     ) -> Result<Outline, AnalysisError> {
         check_count(names::check(&arguments.named)?)?;
-        let directories = prepare(Directories::read(&arguments.paths)?);
         let spare = (directories.len() > 1).then(|| directories.clone());
         let whole = directories.gather().with_percentiles(percentiles);
-        let whole = Arc::new(whole.with_names(&arguments.named));
-        let selector = Selector {
-            whole: &whole,
+        let mut outline = Outline {
+            whole: Arc::new(whole.with_names(&arguments.named)),
+            entries: Vec::new(),
             directories: spare,
-            percentiles,
+            percentiles: percentiles.to_vec(),
         };
-        let (questions, experiments) = divide(&selector)?;
-        Ok(Outline {
-            entries: entries(&selector, &questions, &experiments),
-            whole,
-            questions,
-            experiments,
+        let parts = outline.divide()?;
+        let names = names::names(&outline.whole, &parts, written);
+        let entry = |(name, part): (Name, Part)| Entry {
+            data: Arc::clone(&part.all_systems),
+            name,
+            part,
+        };
+        outline.entries = zip(names, parts).map(entry).collect();
+        outline.attach_remaining_directories();
+        Ok(outline)
+    }
+
+    /// Returns these sources of the whole, as if nothing else had been read.
+    pub(crate) fn part(&self, sources: Vec<usize>) -> Part {
+        Part::new(&self.whole, self.select(&sources), sources)
+    }
+
+    fn select(&self, sources: &[usize]) -> Arc<Data> {
+        let is_whole = sources.iter().copied().eq(0..self.whole.sources.len());
+        match &self.directories {
+            _ if sources.is_empty() => Arc::default(),
+            Some(directories) if !is_whole => {
+                let positions = sources.iter().map(|at| self.whole.sources[*at].position);
+                let data = directories.select(positions).gather();
+                Arc::new(data.with_percentiles(&self.percentiles))
+            }
+            _ => Arc::clone(&self.whole),
+        }
+    }
+
+    pub(crate) fn experiments(&self) -> impl Iterator<Item = &Entry> {
+        let entries = self.entries.iter();
+        entries.filter(|entry| entry.part.is_experiment())
+    }
+
+    /// Returns the one of several experiments that answers a paper's questions, if any does.
+    pub(crate) fn main_experiment(&self) -> Option<&Entry> {
+        let is_candidate = |Entry { part, .. }: &&Entry| {
+            part.has_exam() || part.has_suite(&SUITES_ON_REPLICAS) && !part.has_own_question()
+        };
+        self.experiments().filter(is_candidate).min_by_key(|entry| {
+            let data = &entry.part.all_systems;
+            (
+                !entry.part.has_exam(),
+                !data.subject.is_program(),
+                precedence::rank(&data.sources, &data.runs),
+                &entry.name.id,
+            )
         })
     }
 
-    /// Returns the questions, if they have a directory, and the experiments.
-    pub(crate) fn parts(&self) -> Vec<&Part> {
-        in_order(&self.questions, &self.experiments)
+    fn divide(&self) -> Result<Vec<Part>, AnalysisError> {
+        let experiments = self.whole.experiments();
+        check_count(experiments.len())?;
+        let parts = experiments.into_iter().map(|experiment| Part {
+            name: experiment.name,
+            position: experiment.position,
+            ..self.part(experiment.directories)
+        });
+        let mut parts: Vec<Part> = parts.collect();
+        let tests = self.whole.consistency_tests();
+        match &parts[..] {
+            [] => parts.push(self.part((0..self.whole.sources.len()).collect())),
+            _ if tests.is_empty() => {}
+            // Its report answers the question on consistency too.
+            [only] if !only.has_own_question() => {}
+            _ => parts.push(self.part(tests)),
+        }
+        parts.sort_by_key(|part| part.position);
+        Ok(parts)
+    }
+
+    /// Another system joins one entry, or its macros and keys would be ambiguous. The order of the
+    /// directories must not decide which.
+    fn attach_remaining_directories(&mut self) {
+        if let [only] = &mut self.entries[..] {
+            only.data = Arc::clone(&self.whole);
+            return;
+        }
+        let part = |at: usize| &self.entries[at].part;
+        let main = self.main_experiment().map(|entry| &entry.name.id);
+        let mut candidates: Vec<usize> = (0..self.entries.len()).collect();
+        candidates.sort_by_key(|at| {
+            let id = &self.entries[*at].name.id;
+            (main != Some(id), !part(*at).is_experiment(), id)
+        });
+        let parts = self.entries.iter().map(|entry| &entry.part);
+        let mut directories: Vec<Vec<usize>> = parts.map(|one| one.directories.clone()).collect();
+        let divided = directories.concat();
+        for other in (0..self.whole.sources.len()).filter(|at| !divided.contains(at)) {
+            let fits = |at: &usize| part(*at).shares_workload_with(&self.whole, other);
+            let partner = candidates.iter().copied().find(fits);
+            directories[partner.unwrap_or(candidates[0])].push(other);
+        }
+        for (at, directories) in directories.into_iter().enumerate() {
+            if directories != self.entries[at].part.directories {
+                self.entries[at].data = self.select(&directories);
+            }
+        }
     }
 }
 
@@ -138,96 +206,4 @@ fn check_count(count: usize) -> Result<(), AnalysisError> {
         return Err(AnalysisError::TooManyExperiments { count });
     }
     Ok(())
-}
-
-fn in_order<'p>(questions: &'p Part, experiments: &'p [Part]) -> Vec<&'p Part> {
-    let mut parts: Vec<&Part> = experiments.iter().collect();
-    if !questions.directories.is_empty() {
-        let earlier = experiments.partition_point(|part| part.position < questions.position);
-        parts.insert(earlier, questions);
-    }
-    parts
-}
-
-/// Returns the results that answer the questions, and the other experiments.
-fn divide(selector: &Selector<'_>) -> Result<(Part, Vec<Part>), AnalysisError> {
-    let whole = selector.whole;
-    let found = whole.experiments();
-    let has_benchmarks = |directories: &[usize]| {
-        let mut runs = directories.iter().flat_map(|at| whole.runs_in(*at));
-        runs.any(|run| !run.is_stress())
-    };
-    let counted = found.iter().filter(|one| has_benchmarks(&one.directories));
-    check_count(counted.count())?;
-    let parts = found.into_iter().map(|experiment| Part {
-        name: experiment.name,
-        position: experiment.position,
-        ..selector.part(experiment.directories)
-    });
-    let (mut answering, mut experiments): (Vec<Part>, Vec<Part>) =
-        parts.partition(|part| part.answers_questions(whole));
-    loop {
-        let directories = if experiments.is_empty() {
-            (0..whole.sources.len()).collect()
-        } else {
-            directories_of(&answering)
-        };
-        let questions = selector.part(directories).of_main_system(whole);
-        // Single configurations may add up to a sweep, which answers no question.
-        let mut candidates = answering.iter();
-        match candidates.position(|part| has_benchmarks(&part.directories)) {
-            Some(first) if questions.is_users_experiment() => {
-                experiments.push(answering.remove(first));
-            }
-            _ => {
-                experiments.sort_by_key(|part| part.position);
-                return Ok((questions, experiments));
-            }
-        }
-    }
-}
-
-pub(crate) fn directories_of<'p>(parts: impl IntoIterator<Item = &'p Part>) -> Vec<usize> {
-    let parts = parts.into_iter();
-    let mut all: Vec<usize> = parts.flat_map(|part| part.directories.clone()).collect();
-    all.sort_unstable();
-    all.dedup();
-    all
-}
-
-fn entries(selector: &Selector<'_>, questions: &Part, experiments: &[Part]) -> Vec<Entry> {
-    let whole = selector.whole;
-    let parts = in_order(questions, experiments);
-    let mut names = names::names(whole, experiments, &Written::default());
-    let questions_at = parts.iter().position(|part| std::ptr::eq(*part, questions));
-    if let Some(at) = questions_at {
-        names.insert(at, names::of_questions(whole, questions, &names));
-    }
-    let mut compared: Vec<Vec<usize>> = vec![Vec::new(); parts.len()];
-    let divided = directories_of(parts.iter().copied());
-    // Another system joins one part, or its macros and keys would be ambiguous. The order of the
-    // directories must not decide which.
-    let mut candidates: Vec<usize> = (0..parts.len()).collect();
-    candidates.sort_by_key(|at| (questions_at != Some(*at), &names[*at].id));
-    for other in (0..whole.sources.len()).filter(|at| !divided.contains(at)) {
-        let fits = |at: &usize| parts[*at].shares_workload_with(whole, other);
-        let partner = candidates.iter().copied().find(fits);
-        compared[partner.unwrap_or(candidates[0])].push(other);
-    }
-    let entry = |(at, (name, others)): (usize, (Name, Vec<usize>))| {
-        let part = parts[at];
-        let kind = match others[..] {
-            _ if questions_at == Some(at) => EntryKind::Questions,
-            [] => EntryKind::Experiment,
-            _ => EntryKind::Comparison,
-        };
-        let data = match others[..] {
-            _ if parts.len() == 1 => Arc::clone(whole),
-            [] => Arc::clone(&part.all_systems),
-            _ => selector.select(&[&part.directories[..], &others].concat()),
-        };
-        Entry { name, data, kind }
-    };
-    let described = names.into_iter().zip(compared);
-    described.enumerate().map(entry).collect()
 }

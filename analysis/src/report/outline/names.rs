@@ -9,7 +9,7 @@ use super::Part;
 use crate::AnalysisError;
 use crate::input::arguments::NamedPaths;
 use crate::input::data::{Data, Source};
-use crate::lists::{distinct, join_non_empty, listed};
+use crate::lists::{distinct, join_non_empty};
 use crate::report::output::values::camel_case;
 use crate::report::wording::cells::numbered;
 
@@ -70,23 +70,6 @@ pub(super) fn check(named: &[NamedPaths]) -> Result<usize, AnalysisError> {
         }
     }
     Ok(known.len())
-}
-
-/// Names the results that answer the questions after their directories.
-pub(super) fn of_questions(data: &Data, questions: &Part, experiments: &[Name]) -> Name {
-    let candidates = Candidate::of_part(data, questions);
-    let mut ids = (0..).map(|nth| numbered(&candidates[0].plain, nth));
-    let id = ids.find(|id| experiments.iter().all(|other| other.id != *id));
-    let mut readable = listed(candidates.iter().map(|one| &one.readable), "and");
-    if experiments.iter().any(|other| other.readable == readable) {
-        readable += " (questions)";
-    }
-    Name {
-        id: id.expect("only finitely many names are taken"),
-        readable,
-        discussed: Vec::new(),
-        candidates: Vec::new(),
-    }
 }
 
 /// The names that one directory offers.

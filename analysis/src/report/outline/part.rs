@@ -5,14 +5,17 @@ use std::sync::{Arc, OnceLock};
 use telegraft_formats::settings::Setting;
 
 use crate::input::data::{Data, Source};
+use crate::input::experiments::EXAM_SUITES;
+use crate::input::run::Run;
 use crate::input::system::{Subject, is_null_system};
 use crate::report::document::Document;
-use crate::report::paper::has_conclusion;
 use crate::report::sections::compose::{compose, consistency_and_method};
 use crate::report::sections::results::sweep;
-use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary::Summary;
 use crate::report::wording::context::Context;
+
+/// The built-in suites that answer none of a paper's questions.
+const SUITES_WITH_OWN_QUESTION: [&str; 3] = ["delivery", "elections", "growth"];
 
 #[derive(Debug)]
 pub(crate) struct Part {
@@ -39,24 +42,25 @@ pub(crate) struct PartReport<'a> {
 }
 
 impl Part {
-    /// Shows all systems if the directories have others besides the main system of the `whole`.
-    pub(crate) fn new(whole: &Data, all_systems: Arc<Data>, directories: Vec<usize>) -> Part {
+    /// Shows all systems if the directories have others besides their subject.
+    pub(super) fn new(whole: &Data, all_systems: Arc<Data>, directories: Vec<usize>) -> Part {
         let mut rows = all_systems.runs.iter().map(|run| run.config());
+        let subject = all_systems.subject.clone();
         let has_others =
-            rows.any(|row| row.system.as_str() != whole.subject.name() && !is_null_system(row));
+            rows.any(|row| row.system.as_str() != subject.name() && !is_null_system(row));
         Part {
             position: whole.first_position(&directories),
             name: None,
             directories,
             all_systems,
-            only_system: (!has_others).then(|| whole.subject.clone()),
+            only_system: (!has_others).then_some(subject),
             shown: OnceLock::new(),
         }
     }
 
-    pub(crate) fn of_main_system(self, whole: &Data) -> Part {
+    pub(crate) fn of_system(self, system: &Subject) -> Part {
         Part {
-            only_system: Some(whole.subject.clone()),
+            only_system: Some(system.clone()),
             shown: OnceLock::new(),
             ..self
         }
@@ -87,34 +91,35 @@ impl Part {
         })
     }
 
-    pub(super) fn is_users_experiment(&self) -> bool {
-        Context::new(self.shown()).is_users_experiment()
+    /// Stress runs and situations alone are no experiment.
+    pub(crate) fn is_experiment(&self) -> bool {
+        !self.all_systems.runs.iter().all(Run::is_stress)
     }
 
-    /// Whether the sections on the questions show this experiment.
-    pub(super) fn answers_questions(&self, whole: &Data) -> bool {
-        let data = &*self.all_systems;
-        if self.name.is_some() || data.has_search() {
+    pub(super) fn has_suite(&self, suites: &[&str]) -> bool {
+        let data = &self.all_systems;
+        (0..data.sources.len()).any(|at| data.has_suite(at, suites))
+    }
+
+    pub(crate) fn has_exam(&self) -> bool {
+        self.has_suite(&EXAM_SUITES)
+    }
+
+    /// Whether the experiment asks something else than the questions of a paper.
+    pub(crate) fn has_own_question(&self) -> bool {
+        if self.has_exam() {
             return false;
         }
-        if (0..data.sources.len()).all(|at| data.has_own_sections(at)) {
+        let data = &*self.all_systems;
+        if self.name.is_some() || data.has_search() || self.has_suite(&SUITES_WITH_OWN_QUESTION) {
             return true;
         }
         let all_systems = Context::of_experiment(data);
-        // "Before and after" has these results. As the first experiment, they get a subsection too.
-        if self.position > 0 && Versions::find(&all_systems).is_some() {
-            return true;
-        }
-        let main_system = data.of_system(&whole.subject);
-        let context = main_system_context(&all_systems, &main_system);
-        if context.is_users_experiment() {
-            return false;
-        }
-        match sweep::groups(&context)[..] {
-            _ if (0..data.sources.len()).any(|at| data.has_exam(at)) => true,
-            [only] => !only.has_faults(),
-            _ => has_conclusion(&context),
-        }
+        let of_subject = data.of_system(&data.subject);
+        let context = all_systems.part(&of_subject);
+        is_sweep_of_systems(&all_systems)
+            || context.is_users_experiment()
+            || matches!(sweep::groups(&context)[..], [only] if only.has_faults())
     }
 
     /// Returns the report in which the first directory decides whether the results are a sweep.
@@ -156,13 +161,10 @@ impl Part {
     }
 }
 
-/// Returns the context of the main system's `data`, which are a part of `all_systems`.
-pub(crate) fn main_system_context<'d>(all_systems: &Context<'_>, data: &'d Data) -> Context<'d> {
-    let mut curves = all_systems.curves_of(Setting::System);
+/// Whether the first directory compares the subject with other systems, as a user's own sweep.
+fn is_sweep_of_systems(context: &Context<'_>) -> bool {
+    let mut curves = context.curves_of(Setting::System);
     curves.retain(|curve| curve.iter().all(|group| group.directory() == 0));
     let mut compared = curves.iter().flatten();
-    let mut context = all_systems.part(data);
-    context.is_part_of_sweep =
-        all_systems.is_sweep() && compared.any(|group| all_systems.is_subject(group));
-    context
+    context.is_sweep() && compared.any(|group| context.is_subject(group))
 }

@@ -8,9 +8,16 @@ pub(super) fn arrange(document: &Document) -> Document {
     let shown = document.without_blanks();
     let figures = shown.figures();
     let mut page = shown.clone();
-    // An experiment shows its plots even if another has the same values.
-    for section in page.sections.iter_mut().filter(|one| !one.is_experiment) {
-        replace_repeated_plots(section, &figures);
+    for (section, original) in page.sections.iter_mut().zip(&shown.sections) {
+        if section.is_experiment {
+            // An experiment shows its plots even if another has the same values.
+            let own = original.figures_within();
+            for inner in &mut section.sections {
+                replace_repeated_plots(inner, &own);
+            }
+        } else {
+            replace_repeated_plots(section, &figures);
+        }
     }
     page.arranged()
 }

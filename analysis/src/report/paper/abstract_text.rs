@@ -98,7 +98,7 @@ fn answers_title(context: &Context<'_>) -> bool {
 
 /// Says what was measured, and where.
 fn opening(results: &Results<'_>, experiments: &[Experiment<'_>]) -> Vec<String> {
-    let data = results.whole.data;
+    let data = results.main_system;
     let subject = match &data.subject {
         _ if data.runs.is_empty() && data.stress.is_empty() && data.situations.is_empty() => {
             "a chat server".to_owned()

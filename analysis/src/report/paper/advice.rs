@@ -11,11 +11,11 @@ use crate::input::arguments::Arguments;
 use crate::input::data::Data;
 use crate::lists::{distinct, listed, present, text_if};
 use crate::report::outline::names::{Name, directory_name, macro_prefix};
-use crate::report::outline::{Outline, PartReport};
+use crate::report::outline::{Entry, Outline, PartReport};
 use crate::report::query::command::shell_word;
-use crate::report::quotable;
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::summary;
+use crate::report::wording::context::Context;
 
 const MISSING_VERSIONS_SECTION: &str = "main.tex lacks the section \"Before and after\". Add \\input{generated/versions-answer} to it, and the \
     same for versions-figure and versions-table.";
@@ -23,22 +23,26 @@ const MISSING_VERSIONS_SECTION: &str = "main.tex lacks the section \"Before and 
 const MISSING_EXPERIMENTS: &str = "main.tex lacks \\input{generated/experiments}, so the paper has no subsections on the experiments. \
     Add that line before the threats to validity.";
 
+/// Lists directories as the user gave them. The searches of one `find-max` count as one.
 fn paths(data: &Data, directories: &[usize]) -> String {
-    let paths = quotable::paths(data, directories.iter().copied());
+    let sources = directories.iter().map(|at| &data.sources[*at]);
+    let paths = distinct(sources.map(|source| source.search_directory().unwrap_or(&source.path)));
     listed(paths.iter().map(|path| path.display()), "and")
 }
 
 /// Returns a line for each experiment, and one for the results beside them that answer the questions.
 pub(super) fn contents(
     data: &Data,
+    answering: Option<&Entry>,
     questions: &PartReport<'_>,
     experiments: &[Experiment<'_>],
     author: &AuthorFiles,
 ) -> Vec<String> {
     let mut lines = Vec::new();
     if !experiments.is_empty() && !questions.directories.is_empty() {
+        let name = answering.map_or_default(|entry| format!(" (experiment {})", entry.name.id));
         lines.push(format!(
-            "The paper's questions: {}",
+            "The paper's questions{name}: {}",
             paths(data, questions.directories)
         ));
     }
@@ -81,7 +85,9 @@ pub(super) fn on_other_systems(results: &Results<'_>) -> Vec<String> {
     }
     let overall = summary::verdict(results.all_systems);
     let text = overall.headline.content();
-    let main_verdict = summary::verdict(results.whole).headline.content();
+    let main_verdict = summary::verdict(&Context::new(results.main_system))
+        .headline
+        .content();
     let is_worse = overall.consistent == Some(false) && text != main_verdict;
     present([is_worse.then(|| format!("The verdict on all systems: {text}"))])
 }
@@ -94,10 +100,11 @@ pub(super) fn on_labels(ambiguous: &[String]) -> Vec<String> {
 }
 
 /// Names each directory whose results the paper does not show, with the reason and the remedy.
-pub(super) fn left_out(data: &Data, outline: &Outline, questions: &PartReport<'_>) -> Vec<String> {
+pub(super) fn left_out(outline: &Outline, questions: &PartReport<'_>) -> Vec<String> {
     let mut notes = Vec::new();
-    let parts = outline.parts();
-    let shown = parts.iter().map(|part| part.shown());
+    let data = &*outline.whole;
+    let parts = outline.entries.iter().map(|entry| entry.part.shown());
+    let shown = parts.chain([questions.context.data]);
     let shown: HashSet<usize> = shown
         .flat_map(|data| {
             data.runs
@@ -154,7 +161,7 @@ fn hidden_configurations(questions: &PartReport<'_>) -> Option<String> {
 }
 
 /// Names the discussions that are missing, and the author's files that no experiment uses.
-pub(super) fn on_author_files(author: &AuthorFiles, names: &[Name]) -> Vec<String> {
+pub(super) fn on_author_files(author: &AuthorFiles, names: &[&Name]) -> Vec<String> {
     let mut notes = Vec::new();
     let generated = names
         .iter()
@@ -202,7 +209,7 @@ pub(super) fn on_author_files(author: &AuthorFiles, names: &[Name]) -> Vec<Strin
 pub(super) fn on_copies(
     author: &AuthorFiles,
     manuscript: &Manuscript<'_>,
-    names: &[Name],
+    names: &[&Name],
 ) -> Vec<String> {
     let mut notes = Vec::new();
     for name in names {

@@ -99,7 +99,7 @@ pub(super) struct Manuscript<'a> {
 
 impl<'a> Manuscript<'a> {
     /// Reads `main.tex`, or else the `template` for it, and the author's files on these experiments.
-    pub(super) fn read(author: &'a AuthorFiles, template: &str, names: &[Name]) -> Self {
+    pub(super) fn read(author: &'a AuthorFiles, template: &str, names: &[&Name]) -> Self {
         let directory = &author.directory;
         let mut manuscript = Manuscript {
             directory,
@@ -161,7 +161,7 @@ impl<'a> Manuscript<'a> {
 
     /// Returns the experiments whose generated subsection the text inputs, but that have none of
     /// these names.
-    pub(super) fn former_experiments(&self, names: &[Name]) -> Vec<&str> {
+    pub(super) fn former_experiments(&self, names: &[&Name]) -> Vec<&str> {
         let beginning = format!("{GENERATED}/{}", Role::Subsection.prefix());
         // TeX may ignore the case of a file's name, so one with capitals may be a current experiment.
         let is_in_name = |c: char| matches!(c, 'a'..='z' | '0'..='9' | '-');

@@ -113,53 +113,62 @@ const RULES: [Rule; 5] = [
 ];
 
 impl Rule {
-    /// An experiment with a subsection may meet the preconditions too, as a single failover does.
-    /// Its own item then has the values.
-    fn apply(&self, results: &Results<'_>, experiments: &[Experiment<'_>]) -> Option<Conclusion> {
-        let on_questions = (self.draw)(&results.questions.context);
-        if on_questions.is_some() || experiments.is_empty() {
-            return on_questions;
+    /// Returns the item of the answers to the questions. Without one, each experiment on the main system
+    /// may meet the preconditions, as a single failover does.
+    fn items(&self, results: &Results<'_>, experiments: &[Experiment<'_>]) -> Vec<String> {
+        if let Some(conclusion) = (self.draw)(&results.questions.context) {
+            return vec![item(&conclusion, "")];
         }
-        let mut conclusion = (self.draw)(results.whole)?;
-        let mut findings = experiments
-            .iter()
-            .flat_map(|one| one.quoted_in(Form::WithRatio));
-        if !findings.any(self.is_stated_by) {
-            return Some(conclusion);
-        }
-        conclusion.reasons.clear();
-        conclusion.caveats.clear();
-        self.is_verdict.then_some(conclusion)
+        let of_experiment = |experiment: &Experiment<'_>| {
+            let mut conclusion = (self.draw)(experiment.context())?;
+            let mut findings = experiment.quoted_in(Form::WithRatio).iter();
+            // Its own item then has the values.
+            if findings.any(self.is_stated_by) {
+                conclusion.reasons.clear();
+                conclusion.caveats.clear();
+                if !self.is_verdict {
+                    return None;
+                }
+            }
+            let section = format!(" (Section~{})", experiment.reference());
+            Some(item(&conclusion, &text_if(experiments.len() > 1, section)))
+        };
+        let on_main_system = experiments.iter().filter(|one| one.is_on_main_system());
+        on_main_system.filter_map(of_experiment).collect()
     }
 }
 
 /// Whether the results allow a conclusion on one of the paper's hypotheses.
-pub(in crate::report) fn has_any(context: &Context<'_>) -> bool {
+pub(super) fn has_any(context: &Context<'_>) -> bool {
     let mut rules = [&ACTOR_DESIGN].into_iter().chain(&RULES);
     rules.any(|rule| (rule.draw)(context).is_some())
 }
 
 /// Returns the list of conclusions: those on the questions, and then the result of each experiment.
 pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> String {
-    let mut all = present([
-        ACTOR_DESIGN.apply(results, experiments),
-        consistency_conclusion(&results.presented.context, results.verdict),
-        chat_conclusion(&results.questions.context),
-    ]);
+    let plain = |conclusion: Option<Conclusion>| conclusion.map(|one| item(&one, ""));
+    let mut all = ACTOR_DESIGN.items(results, experiments);
+    all.extend(plain(consistency_conclusion(
+        &results.presented.context,
+        results.verdict,
+    )));
+    all.extend(plain(chat_conclusion(&results.questions.context)));
     all.extend(
         RULES
             .iter()
-            .filter_map(|rule| rule.apply(results, experiments)),
+            .flat_map(|rule| rule.items(results, experiments)),
     );
     if let Some(versions) = &results.versions
         && !experiments.iter().any(|one| compares(one, versions))
     {
-        all.extend(versions_conclusion(versions));
+        all.extend(plain(versions_conclusion(versions)));
     }
-    let on_experiments = experiments
-        .iter()
-        .map(|one| experiment_item(one, experiments));
-    itemize(all.iter().map(item).chain(on_experiments))
+    all.extend(
+        experiments
+            .iter()
+            .map(|one| experiment_item(one, experiments)),
+    );
+    itemize(all.into_iter())
 }
 
 fn experiment_item(experiment: &Experiment<'_>, all: &[Experiment<'_>]) -> String {
@@ -172,11 +181,12 @@ fn experiment_item(experiment: &Experiment<'_>, all: &[Experiment<'_>]) -> Strin
     )
 }
 
-fn item(conclusion: &Conclusion) -> String {
+/// A `reference` to a section may follow the lesson.
+fn item(conclusion: &Conclusion, reference: &str) -> String {
     let evidence = [&conclusion.reasons[..], &conclusion.caveats].concat();
     let lesson = prose(&Text::plain(&conclusion.lesson));
     let evidence = prose(&Text::plain(evidence.join(" ")));
-    format!("\\textbf{{{lesson}}} {evidence}")
+    format!("\\textbf{{{lesson}}}{reference} {evidence}")
 }
 
 fn chat_conclusion(context: &Context<'_>) -> Option<Conclusion> {

@@ -11,6 +11,7 @@ use super::experiments::subsection::Experiment;
 use super::questions::{PaperSection, is_on_actors, is_on_replicas};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
+use crate::input::data::Data;
 use crate::input::system::Subject;
 use crate::lists::{capitalized, join_non_empty};
 use crate::report::output::table::latex::escape::escape;
@@ -32,9 +33,9 @@ fn switches<const N: usize>(conditions: [(&str, bool); N]) -> String {
     set.map(|(name, _)| switch(name)).collect()
 }
 
-/// Names the main system, whose results are `whole`, and each version of Telegraft that measured them.
-pub(super) fn subject(whole: &Context<'_>) -> String {
-    let builds = whole.data.environments().map(|environment| {
+/// Names the main system, whose results are `data`, and each version of Telegraft that measured them.
+pub(super) fn subject(data: &Data) -> String {
+    let builds = data.environments().map(|environment| {
         let revision = environment.git_revision.as_deref().unwrap_or("unknown");
         format!("{}, revision {revision:.12}", environment.version)
     });
@@ -43,13 +44,13 @@ pub(super) fn subject(whole: &Context<'_>) -> String {
         0 => "unknown".to_owned(),
         _ => join_non_empty(builds, "; "),
     };
-    let kind = match whole.data.subject {
+    let kind = match data.subject {
         Subject::Telegraft => "IsTelegraft",
         Subject::Program(_) => "IsOwnProgram",
         Subject::Peer(_) => "IsOtherSystem",
     };
     define("TelegraftVersion", &version)
-        + &define("SubjectName", whole.data.subject.name())
+        + &define("SubjectName", data.subject.name())
         + &switch(kind)
 }
 
@@ -71,28 +72,24 @@ pub(super) fn sections(sections: &[PaperSection], experiments: &[Experiment<'_>]
 }
 
 /// Says which hypotheses the results bear on. `questions` has the results that the sections on the
-/// questions show, and `whole` all of the main system.
-pub(super) fn hypotheses(
-    whole: &Context<'_>,
-    questions: &Context<'_>,
-    experiments: &[Experiment<'_>],
-) -> String {
+/// questions show.
+pub(super) fn hypotheses(questions: &Context<'_>, experiments: &[Experiment<'_>]) -> String {
     let mut parts: Vec<&Context<'_>> = experiments.iter().map(Experiment::context).collect();
     parts.push(questions);
-    let has_verdicts = [whole, questions]
-        .into_iter()
-        .any(|context| !actors::verdicts(context).is_empty());
+    let has_verdicts = parts.iter().any(|part| !actors::verdicts(part).is_empty());
     let varies_batch =
         |part: &&Context<'_>| is_on_actors(part) && !part.curves_of(Setting::Batch).is_empty();
-    let has_faults = conclusions::has_faults(whole) || whole.groups.iter().any(Group::has_faults);
+    let has_faults = |part: &&Context<'_>| {
+        conclusions::has_faults(part) || part.groups.iter().any(Group::has_faults)
+    };
     let mut runs = questions.data.runs.iter();
     let mut groups = questions.groups.iter();
     switches([
-        ("HasSites", places::has_sites(whole)),
+        ("HasSites", parts.iter().copied().any(places::has_sites)),
         ("HasActorControls", has_verdicts),
         ("TestsBatching", parts.iter().any(varies_batch)),
-        ("TestsReplicas", parts.into_iter().any(is_on_replicas)),
-        ("TestsFaults", has_faults),
+        ("TestsReplicas", parts.iter().copied().any(is_on_replicas)),
+        ("TestsFaults", parts.iter().any(has_faults)),
         (
             "TestsSaturation",
             !sweep_figures::client_curves(questions).is_empty(),

@@ -7,6 +7,7 @@ use super::experiments::subsection::Experiment;
 use super::latex::{list, paragraph};
 use super::workloads;
 use crate::input::data::{Data, Source};
+use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by, listed, present, span};
 use crate::number::sig3;
 use crate::report::document::{Block, Cell, Table, TableId, Text};
@@ -27,10 +28,12 @@ pub(super) fn threats(
 ) -> String {
     let mut parts = Vec::new();
     if !questions.directories.is_empty() {
-        parts.push((
-            "The answers to the questions".to_owned(),
-            &questions.context,
-        ));
+        let title = match &questions.context.data.runs[..] {
+            [only] if only.is_stress() => "The stress run",
+            runs if runs.iter().all(Run::is_stress) => "The stress runs",
+            _ => "The answers to the questions",
+        };
+        parts.push((title.to_owned(), &questions.context));
     }
     for experiment in experiments {
         let subject = experiment.subject(Form::Full, experiments);

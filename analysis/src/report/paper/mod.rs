@@ -1,8 +1,8 @@
 //! Writes a LaTeX project: `main.tex`, which belongs to the author, and the results below
 //! `generated/`.
 //!
-//! `../outline/` divides the result directories. Those of the built-in suites answer the paper's
-//! questions (`questions.rs`), and each other experiment gets a subsection of its own.
+//! `../outline/` divides the result directories. At most one experiment answers the paper's
+//! questions (`roles.rs`, `questions.rs`), and each other one gets a subsection of its own.
 
 mod abstract_text;
 mod advice;
@@ -19,6 +19,7 @@ mod method;
 mod microbench;
 mod questions;
 mod replicas;
+mod roles;
 mod saturation;
 mod speed;
 mod statements;
@@ -27,30 +28,32 @@ mod workloads;
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write as _};
+use std::iter::zip;
 use std::path::Path;
 
 use rayon::prelude::*;
 use telegraft_formats::results::Percentile;
 
 use crate::input::arguments::Arguments;
-use crate::input::gather::Directories;
+use crate::input::data::Data;
 use crate::lists::{capitalized, present, text_if};
-use crate::report::outline::{EntryKind, Outline, Part, PartReport, main_system_context, names};
+use crate::report::outline::names::Name;
+use crate::report::outline::{Entry, Outline, Part, PartReport};
 use crate::report::output::table::latex::escape::escape;
 use crate::report::output::values::{self, Values};
-use crate::report::sections::finding::Form;
+use crate::report::sections::finding::{self, Form};
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::context::Context;
 use crate::{AnalysisError, io_failure};
 use author::{AuthorFiles, Manuscript};
-pub(super) use conclusions::has_any as has_conclusion;
 use experiments::subsection::{self, Experiment};
 use floats::Labels;
 use generated::GeneratedFile;
 use latex::GENERATED;
 use questions::PaperSection;
+use roles::BeforeAndAfter;
 
 const MAIN: &str = include_str!("main.tex");
 
@@ -86,47 +89,55 @@ pub fn write_paper(
         paths,
         ..arguments.clone()
     };
-    // A host's name may reveal the author to a reviewer.
-    let outline = Outline::read_with(&results_only, percentiles, Directories::with_numbered_hosts)?;
-    let data = &*outline.whole;
-    data.check_readable()?;
-    let union = experiments::union(&outline);
-    let reports = outline.experiments.par_iter().map(Part::experiment_report);
-    let main_system = data.of_system(&data.subject);
-    let of_parts = || {
-        rayon::join(
-            || outline.questions.report(),
-            || reports.collect::<Vec<_>>(),
-        )
+    let author = AuthorFiles::find(out);
+    let outline = Outline::for_paper(&results_only, percentiles, &author.written())?;
+    outline.whole.check_readable()?;
+    let answering = roles::answering(&outline);
+    let data = &*roles::whole(&outline, answering);
+    let questions = roles::questions(&outline, answering, data);
+    let contexts: Vec<Context<'_>> = outline.entries.par_iter().map(Entry::context).collect();
+    let before_and_after = BeforeAndAfter::find(&outline, &contexts);
+    let is_answering = |entry: &Entry| answering.is_some_and(|one| one.name.id == entry.name.id);
+    let has_several = outline.experiments().count() > 1;
+    let has_subsection = |entry: &&Entry| {
+        let comparison = before_and_after.as_ref().filter(|_| has_several);
+        !is_answering(entry) && !comparison.is_some_and(|one| one.replaces(entry, &author))
     };
-    let ((questions, reports), (union, all_systems, whole)) = rayon::join(of_parts, || {
-        let all_systems = Context::new(data);
-        let whole = main_system_context(&all_systems, &main_system);
-        (union.as_ref().map(Part::overview), all_systems, whole)
-    });
+    let with_subsection: Vec<&Entry> = outline.experiments().filter(has_subsection).collect();
+    let union = experiments::union(&outline, &with_subsection, &data.subject);
+    let reports = with_subsection.par_iter();
+    let reports = reports.map(|entry| entry.part.experiment_report());
+    let ((questions, reports), (union, all_systems)) = rayon::join(
+        || rayon::join(|| questions.report(), || reports.collect::<Vec<_>>()),
+        || (union.as_ref().map(Part::overview), Context::new(data)),
+    );
     let presented = union.as_ref().or(reports.first()).unwrap_or(&questions);
+    let comparisons = zip(&outline.entries, &contexts);
+    let comparisons =
+        comparisons.filter(|(entry, _)| is_answering(entry) || entry.has_attachments());
     let results = Results {
-        whole: &whole,
+        main_system: &data.of_system(&data.subject),
         all_systems: &all_systems,
+        comparisons: comparisons.map(|(_, context)| context).collect(),
         questions: &questions,
         presented,
+        has_other_experiments: has_several || !reports.is_empty(),
         verdict: &summary::verdict(&presented.context),
-        versions: Versions::find(&all_systems),
+        versions: before_and_after.map(|one| one.versions),
     };
-    let author = AuthorFiles::find(out);
-    let names = names::names(data, &outline.experiments, &author.written());
-    let mut experiments: Vec<_> = (&outline.experiments, &names, &reports)
+    let names: Vec<&Name> = with_subsection.iter().map(|entry| &entry.name).collect();
+    let mut experiments: Vec<_> = (&with_subsection, &reports)
         .into_par_iter()
-        .map(|(part, name, report)| Experiment::new(part, name, report, &data.subject))
+        .map(|(entry, report)| Experiment::new(entry, report, &data.subject))
         .collect();
     let manuscript = Manuscript::read(&author, MAIN, &names);
     let mut sections = questions::sections(&results, &experiments);
     let ambiguous = assign_labels(&mut sections, &experiments);
 
-    let mut macros = numbers(&all_systems, &outline, &mut experiments);
-    macros += &macros::subject(results.whole);
+    let mut macros = numbers(&all_systems, &outline, &contexts, &mut experiments);
+    macros += &macros::subject(results.main_system);
     macros += &macros::sections(&sections, &experiments);
-    macros += &macros::hypotheses(results.whole, &questions.context, &experiments);
+    macros += &macros::hypotheses(&questions.context, &experiments);
     macros += &text_if(criterion.is_some(), macros::switch(microbench::SWITCH));
     let mut files = texts_and_plots(&results, &sections, &experiments);
     let former = manuscript.former_experiments(&names);
@@ -146,7 +157,7 @@ pub fn write_paper(
         advice::unused(&outline),
         data.ignored_names(),
         advice::on_named_criterion(arguments, criterion),
-        advice::left_out(data, &outline, &questions),
+        advice::left_out(&outline, &questions),
         advice::on_other_systems(&results),
         advice::on_labels(&ambiguous),
         advice::on_author_files(&author, &names),
@@ -162,8 +173,8 @@ pub fn write_paper(
     sections.retain(|section| section.lacks_results(&data.subject, &experiments));
     Ok(Paper {
         is_new,
-        origin: method::origin(presented.context.data, !experiments.is_empty()),
-        contents: advice::contents(data, &questions, &experiments, &author),
+        origin: method::origin(presented.context.data, results.has_other_experiments),
+        contents: advice::contents(data, answering, &questions, &experiments, &author),
         left_out: notes.concat(),
         unanswered: sections.iter().map(|section| section.name).collect(),
     })
@@ -171,14 +182,18 @@ pub fn write_paper(
 
 /// The results of a paper, in the selections that its sections need.
 struct Results<'r> {
-    /// Everything that was read. Only the comparisons of systems use it.
+    /// Everything that was read. Only the verdicts on consistency use it.
     all_systems: &'r Context<'r>,
     /// The main system in all directories.
-    whole: &'r Context<'r>,
+    main_system: &'r Data,
+    /// The experiments whose other systems have no subsection.
+    comparisons: Vec<&'r Context<'r>>,
     /// What the sections on the questions show.
     questions: &'r PartReport<'r>,
     /// What these sections and the experiments show together.
     presented: &'r PartReport<'r>,
+    /// Whether there are experiments that do not answer the questions.
+    has_other_experiments: bool,
     /// The verdict on all that is presented, so that it hides no violation by any of its systems.
     verdict: &'r ConsistencyVerdict,
     versions: Option<Versions<'r, 'r>>,
@@ -200,19 +215,25 @@ fn assign_labels(sections: &mut [PaperSection], experiments: &[Experiment<'_>]) 
     ambiguous
 }
 
-/// Returns the macros for the numbers of all systems.
-fn numbers(whole: &Context<'_>, outline: &Outline, experiments: &mut [Experiment<'_>]) -> String {
-    let mut experiments = experiments.iter_mut();
-    let mut all = Vec::new();
-    for entry in &outline.entries {
-        if entry.kind == EntryKind::Questions {
-            all.push(Values::new(&entry.context(), None, &[]));
-        } else if let Some(experiment) = experiments.next() {
-            let report = experiment.report;
-            all.push(match entry.kind {
-                EntryKind::Comparison => experiment.list_values(&entry.context()),
-                _ => experiment.list_values(&report.all_systems),
-            });
+/// Returns the macros for the numbers of all systems. There is a context for each entry.
+fn numbers(
+    whole: &Context<'_>,
+    outline: &Outline,
+    contexts: &[Context<'_>],
+    experiments: &mut [Experiment<'_>],
+) -> String {
+    let has_prefixes = outline.entries.len() > 1 || !experiments.is_empty();
+    let values = (&outline.entries, contexts).into_par_iter();
+    let values = values.map(|(entry, context)| {
+        let has_prefix = has_prefixes && entry.part.is_experiment();
+        let prefix = has_prefix.then(|| entry.name.macro_prefix());
+        Values::new(context, prefix, &finding::findings(context))
+    });
+    let all: Vec<Values<'_>> = values.collect();
+    for (entry, values) in zip(&outline.entries, &all) {
+        let mut experiments = experiments.iter_mut();
+        if let Some(experiment) = experiments.find(|one| one.name.id == entry.name.id) {
+            experiment.list_macros(values);
         }
     }
     values::file(whole, &all)
@@ -226,7 +247,7 @@ fn texts_and_plots(
     let presented = results.presented;
     let method = method::method(
         presented,
-        !experiments.is_empty(),
+        results.has_other_experiments,
         results.versions.as_ref(),
     );
     let inputs: String = experiments.iter().map(Experiment::input).collect();

@@ -148,7 +148,7 @@ pub(super) fn sections(results: &Results<'_>, experiments: &[Experiment<'_>]) ->
     let mut sections = on_measurements(results.questions, !experiments.is_empty());
     sections.insert(1, consistency_section(results, experiments));
     sections.push(versions_section(results.all_systems, versions));
-    sections.push(systems_section(results, experiments));
+    sections.push(systems_section(results));
     for section in &mut sections {
         if section.answer.is_empty() {
             section.floats = Floats::default();
@@ -494,59 +494,39 @@ fn versions_section(
     }
 }
 
-fn systems_section(results: &Results<'_>, experiments: &[Experiment<'_>]) -> PaperSection {
+/// Compares the systems that no subsection compares.
+fn systems_section(results: &Results<'_>) -> PaperSection {
     let versions = results.versions.as_ref();
-    let all_systems = results.all_systems;
-    let is_sweep_of_systems = results.whole.is_part_of_sweep;
-    // The section "Before and after" has the throughput of the versions.
-    let is_other_system = |group: &Group<'_>| {
-        let name = group.config().system.as_str();
-        let is_version = versions.is_some_and(|versions| versions.names().contains(&name));
-        !all_systems.is_subject(group) && !group.is_null_system() && !is_version
-    };
-    let rates = if all_systems.groups.iter().any(is_other_system) {
-        systems::answer(all_systems)
-    } else {
-        None
-    };
-    let outages = failover::comparison(all_systems);
+    let mut sentences = Vec::new();
     let mut tables = Vec::new();
-    // In a sweep of systems, its subsection has this table.
-    if outages.is_some() && !is_sweep_of_systems {
-        let mut table = faults::shortened(&faults::faults_table(all_systems));
-        table.own_title = Some("Outage and recovery by system".to_owned());
-        tables.push(table);
-    }
-    let mut sentences = present([rates, outages]);
-    // In a sweep of systems, the method names the versions.
-    if !sentences.is_empty() && !is_sweep_of_systems {
-        sentences.extend(systems::versions_sentence(
-            &all_systems.select(is_other_system),
-        ));
-    }
-    // The subsections of experiments may have the whole comparison.
-    let is_in_experiment = |group: &&Group<'_>| {
-        let mut directories = experiments
-            .iter()
-            .flat_map(|experiment| experiment.report.directories);
-        directories.any(|directory| *directory == group.directory())
-    };
-    let others = all_systems.select(is_other_system);
-    let is_repetition =
-        !others.is_empty() && others.iter().all(is_in_experiment) && tables.is_empty();
-    if is_repetition {
-        sentences.clear();
+    for context in &results.comparisons {
+        // The section "Before and after" has the throughput of the versions.
+        let others = context.select(|group| {
+            let name = group.config().system.as_str();
+            let is_version = versions.is_some_and(|versions| versions.names().contains(&name));
+            !context.is_subject(group) && !group.is_null_system() && !is_version
+        });
+        let rates = systems::answer(context).filter(|_| !others.is_empty());
+        let outages = failover::comparison(context);
+        if outages.is_some() {
+            let mut table = faults::shortened(&faults::faults_table(context));
+            table.own_title = Some("Outage and recovery by system".to_owned());
+            tables.push(table);
+        }
+        if rates.is_some() || outages.is_some() {
+            sentences.extend(present([
+                rates,
+                outages,
+                systems::versions_sentence(&others),
+            ]));
+        }
     }
     if versions.is_none() {
-        sentences.extend(other_program_verdicts(all_systems, None));
+        sentences.extend(other_program_verdicts(results.all_systems, None));
     }
     PaperSection {
         switch: Some("HasSystems"),
-        is_related: if is_repetition {
-            |context| context.data.of_others().next().is_some()
-        } else {
-            |_| false
-        },
+        is_related: |context| context.data.of_others().next().is_some(),
         ..PaperSection::new("systems", paragraph(sentences), Vec::new(), tables)
     }
 }

@@ -112,7 +112,13 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let is_in_memory = |run: &&Run| run.config().durability == LogStorage::Tmpfs;
     let tmpfs_runs = runs.iter().filter(is_in_memory).count();
     if tmpfs_runs > 0 {
-        let runs = phrases::capitalized(&some_of(tmpfs_runs, total, "run"));
+        let stress_runs = runs.iter().filter(|run| run.is_stress());
+        let runs = if stress_runs.clone().filter(is_in_memory).count() == tmpfs_runs {
+            some_of(tmpfs_runs, stress_runs.count(), "stress run")
+        } else {
+            some_of(tmpfs_runs, total, "run")
+        };
+        let runs = phrases::capitalized(&runs);
         let their = if tmpfs_runs == 1 { "its" } else { "their" };
         warnings.push(format!(
             "{runs} kept {their} logs in memory (tmpfs), which gives no durability."

@@ -35,8 +35,6 @@ pub(crate) struct Context<'a> {
     pub(crate) varied: Vec<Varied>,
     /// What tells the configurations of a sweep apart.
     pub(crate) distinctions: Distinctions,
-    /// Whether these are one system's results from a sweep of systems.
-    pub(crate) is_part_of_sweep: bool,
     /// See [`Self::is_sweep`]. The description of each configuration asks for it.
     is_sweep: bool,
     /// See [`Self::of_experiment`].
@@ -75,7 +73,6 @@ impl<'a> Context<'a> {
             distinctions: Distinctions::among(&compared),
             varied: varied(data, &groups),
             groups,
-            is_part_of_sweep: false,
             is_sweep: false,
             is_one_experiment,
             varied_loads,
@@ -261,7 +258,7 @@ impl<'a> Context<'a> {
             && !benchmarks
                 .iter()
                 .any(|group| self.is_from_built_in_suite(group));
-        self.is_sweep() || self.is_part_of_sweep || compares_workloads
+        self.is_sweep() || compares_workloads
     }
 
     /// Returns the effects of a setting over all its curves.

@@ -1,9 +1,7 @@
-//! Decides who keeps a macro or a write-up key that fits several values.
+//! Decides which configuration of a built-in suite keeps a macro that fits several of them.
 //!
-//! ⚠ Such a name is an error, unless it names a main configuration of a built-in suite. The manual and
-//! users' texts quote these by short names, which no experiment later in the command takes away. The
-//! suite takes none from an earlier experiment, because a text may quote that one by the same name.
-//! The price is that putting a suite first takes these names from an experiment, so they must stay few.
+//! The manual and users' texts quote a suite's main configuration by short names. ⚠ It takes no name
+//! from another directory: such a name is an error.
 
 use telegraft_formats::settings::Setting;
 
@@ -11,14 +9,14 @@ use super::context::{Context, MAIN_CLUSTER_SIZE};
 use super::varied::is_from_suite_with_main_config;
 use crate::groups::group::Group;
 
-/// Against which other configurations one keeps its names.
+/// The higher one keeps a name.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Precedence {
     #[default]
     None,
-    /// Against those of its own directory. A built-in suite's names omit the suite's own settings.
+    /// A built-in suite's names omit the suite's own settings.
     WithinSuite,
-    /// Also against users' later experiments, but not against another built-in suite.
+    /// The configuration around which the suite varies the others.
     Main,
 }
 
@@ -32,17 +30,12 @@ impl Precedence {
         }
         suite_directory(context, group).map_or(Precedence::None, |_| Precedence::WithinSuite)
     }
+}
 
-    /// Whether it takes a name from a configuration whose directory is later in the command.
-    pub(crate) fn beats_later(self, other: Precedence) -> bool {
-        self == Precedence::Main && other == Precedence::None
-    }
-
-    pub(crate) fn of_results(context: &Context<'_>) -> Precedence {
-        let groups = context.groups.iter();
-        let all = groups.map(|group| Precedence::of_group(context, group));
-        all.max().unwrap_or_default()
-    }
+/// Whether a built-in suite measured any of the results, and the user swept nothing.
+pub(crate) fn has_built_in_suite(context: &Context<'_>) -> bool {
+    let mut groups = context.groups.iter();
+    groups.any(|group| suite_directory(context, group).is_some())
 }
 
 /// Returns the directory of a built-in suite that measured the group. A sweep over such a suite is

@@ -1,7 +1,5 @@
 //! Refreshes write-ups from a small document.
 
-use std::path::Path;
-
 use super::*;
 use crate::number::Number;
 use crate::report::document::{Cell, Column, Document, Figure, Section, Table, Text};
@@ -64,7 +62,7 @@ fn refreshed(source: &str) -> Result<String, Vec<LineError>> {
         let plots = request.from.unwrap_or("plots");
         let mut link = |figure: &Figure| Ok((format!("{plots}/{}.svg", figure.name), None));
         let report = Quotable::new(document());
-        content(&report, request, Path::new(""), &mut link).map(|content| content.markdown)
+        content(&report, request, &mut link).map(|content| content.markdown)
     })
 }
 
@@ -231,7 +229,6 @@ fn a_warning_sign_in_a_label_is_part_of_the_key_and_no_mark() {
             name: key,
             from: None,
         },
-        Path::new(""),
         &mut |_| Ok((String::new(), None)),
     );
     assert_eq!(value.unwrap().markdown, "123", "{key}");

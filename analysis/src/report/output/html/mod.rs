@@ -109,7 +109,8 @@ fn contents(sections: &[Section]) -> String {
             attribute(&section.anchor),
             escaped_line(&section.title)
         );
-        if with_content(&section.sections).next().is_some() {
+        // An experiment begins with links to its own sections.
+        if !section.is_experiment && with_content(&section.sections).next().is_some() {
             list += "\n";
             list += &contents(&section.sections);
         }

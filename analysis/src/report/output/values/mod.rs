@@ -1,7 +1,7 @@
 //! Writes the numbers of a report as LaTeX macros, such as `\ThreeReplicasWriteHeavyThroughput`.
 //!
 //! ⚠ A macro that fits several values gives a LaTeX error, which lists the macros that fit one. So no
-//! macro changes its meaning if results are added or reordered, except as `precedence.rs` says.
+//! macro changes its meaning if results are added or reordered.
 //!
 //! | file | contents |
 //! |---|---|
@@ -36,29 +36,30 @@ const PREAMBLE: &str = include_str!("preamble.tex");
 /// The most macros that an error lists.
 const MAX_LISTED: usize = 12;
 
-/// The values of one experiment, or those that answer the questions.
+/// The values of one experiment.
 pub(crate) struct Values<'a> {
     /// Begins a second set of its macros, which depends on no other experiment.
     prefix: Option<String>,
     blocks: Vec<Block<'a>>,
-    /// Only the macros with the prefix have these. The others cover all results.
-    totals: Option<[Block<'a>; 2]>,
+    /// Only the macros with the prefix have it. The others sum up all stress runs.
+    stress: Block<'a>,
     summary_rows: Vec<&'a RunLine>,
 }
 
 impl<'a> Values<'a> {
     pub(crate) fn new(context: &Context<'a>, prefix: Option<String>, findings: &[Finding]) -> Self {
+        let mut blocks = quantities::blocks(context, findings);
+        blocks.push(quantities::versions(context));
         Values {
-            blocks: quantities::blocks(context, findings),
-            totals: prefix.as_ref().map(|_| quantities::totals(context)),
+            blocks,
+            stress: quantities::stress(context),
             summary_rows: quantities::summary_rows(context),
             prefix,
         }
     }
 
     fn scope(&self) -> Scope<'_> {
-        let totals = self.totals.iter().flatten();
-        Scope::new(self.blocks.iter().chain(totals).collect(), None)
+        Scope::new(self.blocks.iter().chain([&self.stress]).collect(), None)
     }
 
     /// Returns LaTeX comments with the macro of each number that the findings state.
@@ -101,11 +102,11 @@ pub(crate) fn file(whole: &Context<'_>, experiments: &[Values<'_>]) -> String {
         }
     }
 
-    let totals = quantities::totals(whole);
+    let stress = quantities::stress(whole);
     let blocks = experiments.iter().flat_map(|experiment| &experiment.blocks);
     let rows = experiments.iter().flat_map(|one| &one.summary_rows);
     let varying = (experiments.len() > 1).then(|| Varying::among(rows.copied()));
-    let scope = Scope::new(blocks.chain(&totals).collect(), varying.as_ref());
+    let scope = Scope::new(blocks.chain([&stress]).collect(), varying.as_ref());
     writer.write(&scope, "", |id: ValueId| {
         let own = prefixed.get(id.0).and_then(|block| block.get(id.1));
         own.cloned().unwrap_or_else(|| scope.best_macro(id))

@@ -152,7 +152,6 @@ pub(super) struct Configuration<'a> {
     pub(super) names: Vec<Name>,
     /// The position of its first directory on the command line.
     pub(super) directory: usize,
-    pub(super) precedence: Precedence,
     properties: HashSet<Property>,
     row: Option<&'a RunLine>,
     /// The setting along which a curve runs.
@@ -208,7 +207,6 @@ impl Naming<'_> {
             stem: cluster_name(row) + &camel_case(&row.workload),
             names,
             directory: context.source(group).position,
-            precedence,
             properties,
             row: Some(row),
             along,

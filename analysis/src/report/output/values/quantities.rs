@@ -177,26 +177,27 @@ pub(super) fn blocks<'a>(context: &Context<'a>, findings: &[Finding]) -> Vec<Blo
     blocks
 }
 
-/// Returns the values of the stress runs, and those of two versions of a program.
-pub(super) fn totals(context: &Context<'_>) -> [Block<'static>; 2] {
-    let block = |title: &str, values| Block {
-        title: title.to_owned(),
+pub(super) fn stress(context: &Context<'_>) -> Block<'static> {
+    let values = stress::values(context).into_iter();
+    let values = values.map(|(name, cell)| Value::new(format!("Stress{name}"), &cell, &[]));
+    Block {
+        title: "Stress runs: counts are sums, and times in ms are those of the worst run"
+            .to_owned(),
+        configuration: Configuration::of_totals(),
+        values: values.collect(),
+    }
+}
+
+pub(super) fn versions(context: &Context<'_>) -> Block<'static> {
+    let mut values = Vec::new();
+    for (name, cell, groups, metric) in Versions::find(context).iter().flat_map(Versions::values) {
+        values.push(Value::new(name, &cell, &reasons(&groups, metric)));
+    }
+    Block {
+        title: "Before and after".to_owned(),
         configuration: Configuration::of_totals(),
         values,
-    };
-    let stress = stress::values(context).into_iter();
-    let stress = stress.map(|(name, cell)| Value::new(format!("Stress{name}"), &cell, &[]));
-    let mut versions = Vec::new();
-    for (name, cell, groups, metric) in Versions::find(context).iter().flat_map(Versions::values) {
-        versions.push(Value::new(name, &cell, &reasons(&groups, metric)));
     }
-    [
-        block(
-            "Stress runs: counts are sums, and times in ms are those of the worst run",
-            stress.collect(),
-        ),
-        block("Before and after", versions),
-    ]
 }
 
 fn reasons(groups: &[&Group<'_>], metric: Metric) -> Vec<String> {

@@ -1,6 +1,5 @@
 //! Finds the values that each macro fits.
 
-use std::cmp::Ordering;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use super::names::{Name, Varying};
@@ -67,20 +66,17 @@ impl<'s> Scope<'s> {
             .collect()
     }
 
-    /// Returns the values whose claim on a macro no other claim beats.
+    /// Returns the values whose claim on a macro no other claim of their directory beats.
     fn unbeaten(&self, claims: &BTreeSet<(Precedence, ValueId)>) -> Vec<ValueId> {
-        let &(highest, strongest) = claims.last().expect("a macro comes from a claim");
-        let configuration = |id: ValueId| &self.blocks[id.0].configuration;
-        let unbeaten = claims.iter().filter(|(precedence, id)| {
-            let other = configuration(*id);
-            match other.directory.cmp(&configuration(strongest).directory) {
-                Ordering::Less => true,
-                Ordering::Equal => *precedence == highest,
-                Ordering::Greater => {
-                    *precedence == highest || !highest.beats_later(other.precedence)
-                }
-            }
-        });
+        let directory = |id: ValueId| self.blocks[id.0].configuration.directory;
+        // The claims are sorted, so the highest of each directory is inserted last.
+        let highest: HashMap<usize, Precedence> = claims
+            .iter()
+            .map(|&(precedence, id)| (directory(id), precedence))
+            .collect();
+        let unbeaten = claims
+            .iter()
+            .filter(|(precedence, id)| *precedence == highest[&directory(*id)]);
         let ids: BTreeSet<ValueId> = unbeaten.map(|(_, id)| *id).collect();
         ids.into_iter().collect()
     }

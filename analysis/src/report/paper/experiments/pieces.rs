@@ -9,6 +9,7 @@ use crate::report::outline::names::slug;
 pub(super) use crate::report::paper::floats::is_timeline;
 use crate::report::paper::floats::{Floats, NamedFigure, numbered_figures};
 use crate::report::paper::questions;
+use crate::report::sections::finding::Suite;
 use crate::report::sections::results::{faults, sweep};
 use crate::report::sections::{over_time, sweep_figures};
 use crate::report::wording::caveats;
@@ -159,12 +160,14 @@ fn lead_tables(report: &PartReport<'_>) -> Vec<Table> {
         results.caveats = caveats::sentences(context, &groups);
         results.caveats.extend(caveats::value_notes(&groups));
     }
+    let of_suite = Suite::of(context).and_then(|suite| table(suite.table));
     let mut tables = present([results]);
     let ids = [TableId::Saturation, TableId::Effects, TableId::Delivery];
     tables.extend(ids.into_iter().filter_map(table));
     tables.extend(questions::elections_table(&report.document));
     tables.extend(faults::for_paper(context));
     tables.extend(table(TableId::Maintenance));
+    tables.extend(of_suite);
     tables
 }
 

@@ -4,10 +4,11 @@
 //! depends on another experiment.
 
 use super::pieces::{Piece, Pieces, is_timeline, lead};
-use super::{Part, PartReport, description};
+use super::{PartReport, description};
 use crate::input::system::Subject;
 use crate::lists::{capitalized, distinct, listed, text_if, uncapitalized};
 use crate::report::document::{Table, Text};
+use crate::report::outline::Entry;
 use crate::report::outline::names::Name;
 use crate::report::output::table::latex::escape::escape;
 use crate::report::output::values::Values;
@@ -16,7 +17,7 @@ use crate::report::paper::floats::{Kind, caveats_paragraph, figure_float, table_
 use crate::report::paper::generated::GeneratedFile;
 use crate::report::paper::latex::{GENERATED, paragraph};
 use crate::report::paper::method::directories_sentence;
-use crate::report::sections::finding::{self, Finding, Form};
+use crate::report::sections::finding::{self, Finding, Form, Suite};
 use crate::report::sections::results::sweep;
 use crate::report::wording::context::Context;
 
@@ -40,6 +41,8 @@ pub(in crate::report::paper) struct Experiment<'r> {
     pub(in crate::report::paper) report: &'r PartReport<'r>,
     heading: String,
     pieces: Pieces,
+    /// Whether it is a built-in suite, whose further findings are not about its question.
+    is_suite: bool,
     /// Whether the author chose its name.
     is_named: bool,
     /// The system that was measured, unless it is the paper's main system.
@@ -51,8 +54,7 @@ pub(in crate::report::paper) struct Experiment<'r> {
 
 impl<'r> Experiment<'r> {
     pub(in crate::report::paper) fn new(
-        part: &Part,
-        name: &'r Name,
+        Entry { name, part, .. }: &'r Entry,
         report: &'r PartReport<'r>,
         main_system: &Subject,
     ) -> Self {
@@ -62,12 +64,13 @@ impl<'r> Experiment<'r> {
             subject => Some(subject.name()),
         };
         let system = other_system.map_or(String::new(), |system| format!(", for {system}"));
-        // The name makes the heading unique, whatever the other experiments are.
-        let heading = format!(
-            "{}{system} ({})",
-            description::heading(&report.context),
-            name.unique_readable()
+        let suite = Suite::of(&report.context);
+        let topic = suite.map_or_else(
+            || description::heading(&report.context),
+            |suite| suite.question.to_owned(),
         );
+        // The name makes the heading unique, whatever the other experiments are.
+        let heading = format!("{topic}{system} ({})", name.unique_readable());
         Experiment {
             name,
             report,
@@ -75,20 +78,15 @@ impl<'r> Experiment<'r> {
             pieces: Pieces::new(report),
             is_named: part.name.is_some(),
             other_system,
-            findings: finding::findings(&report.context),
+            findings: finding::results(&report.context),
+            is_suite: suite.is_some(),
             quoted_macros: String::new(),
         }
     }
 
-    /// Returns its values in a `context` that may also have other systems. The file of its finding
-    /// then lists their macros.
-    pub(in crate::report::paper) fn list_values<'d>(
-        &mut self,
-        context: &Context<'d>,
-    ) -> Values<'d> {
-        let values = Values::new(context, Some(self.name.macro_prefix()), &self.findings);
-        self.quoted_macros = values.quoted_macros();
-        values
+    /// Lets the file of its finding list the macros of the numbers in it.
+    pub(in crate::report::paper) fn list_macros(&mut self, values: &Values<'_>) {
+        self.quoted_macros = text_if(!self.is_suite, values.quoted_macros());
     }
 
     pub(in crate::report::paper) fn context(&self) -> &Context<'_> {
@@ -121,6 +119,10 @@ impl<'r> Experiment<'r> {
         sentences
     }
 
+    pub(in crate::report::paper) fn is_on_main_system(&self) -> bool {
+        self.other_system.is_none()
+    }
+
     /// ⚠ Another system's result must not read as that of the main system.
     fn with_system(&self, text: String) -> String {
         match self.other_system {
@@ -132,8 +134,9 @@ impl<'r> Experiment<'r> {
     /// The short form has only the main finding.
     pub(in crate::report::paper) fn quoted_in(&self, form: Form) -> &[Finding] {
         match form {
-            Form::Short => &self.findings[..self.findings.len().min(1)],
-            Form::WithRatio | Form::Full => &self.findings,
+            Form::Full => &self.findings,
+            Form::WithRatio if !self.is_suite => &self.findings,
+            Form::WithRatio | Form::Short => &self.findings[..self.findings.len().min(1)],
         }
     }
 

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `readings.rs` | chooses the values of each configuration |
 //! | `../results/sweep/step.rs` | chooses the configurations that a finding on a setting compares |
+//! | `suite.rs` | the questions and the answers of the built-in suites |
 //! | `marks.rs` | the marks and notes on the quoted values |
 //! | `names.rs` | the names of configurations |
 //! | `sentence.rs` | the words of each [`Form`] |
@@ -15,10 +16,12 @@ mod marks;
 pub(crate) mod names;
 mod readings;
 mod sentence;
+mod suite;
 
 pub(crate) use marks::Marks;
 pub(crate) use readings::{after_faults, of_metrics, recovery};
 pub(crate) use sentence::{Form, paragraph, paragraph_in};
+pub(crate) use suite::Suite;
 use telegraft_formats::settings::Setting;
 
 use super::results::sweep::{self, step};
@@ -152,6 +155,12 @@ impl Reading {
             label,
         }
     }
+}
+
+/// Returns what a text on several experiments states of one: the answers of a built-in suite, or else the
+/// [`findings`].
+pub(crate) fn results(context: &Context<'_>) -> Vec<Finding> {
+    Suite::of(context).map_or_else(|| findings(context), |suite| suite.answers(context))
 }
 
 /// Returns the findings of an experiment, the main one first. There is none without a valid run.

@@ -220,6 +220,8 @@ pub(crate) struct Versions<'c, 'a> {
     context: &'c Context<'a>,
     /// There is at least one. Closed loops come first, and among them the default cluster size.
     pairs: Vec<Pair<'c, 'a>>,
+    /// Whether the report has other directories besides the one with this comparison.
+    pub(crate) is_separate: bool,
 }
 
 impl<'c, 'a> Versions<'c, 'a> {
@@ -228,7 +230,11 @@ impl<'c, 'a> Versions<'c, 'a> {
         let pairs = (0..context.data.sources.len())
             .map(|directory| pairs_in(context, directory))
             .find(|pairs| !pairs.is_empty())?;
-        Some(Versions { context, pairs })
+        Some(Versions {
+            context,
+            pairs,
+            is_separate: context.data.sources.len() > 1,
+        })
     }
 
     /// Returns the names of the earlier and the later version.
@@ -246,9 +252,10 @@ impl<'c, 'a> Versions<'c, 'a> {
         both.collect()
     }
 
-    /// Whether the report has other directories besides the one with this comparison.
-    fn is_separate(&self) -> bool {
-        self.context.data.sources.len() > 1
+    /// Whether the results have nothing else, apart from the ceiling.
+    pub(crate) fn has_all_results(&self) -> bool {
+        let clusters = self.context.select(|group| !group.is_null_system());
+        clusters.len() == self.groups().len()
     }
 
     pub(crate) fn caveats(&self) -> Vec<String> {
@@ -265,7 +272,7 @@ impl<'c, 'a> Versions<'c, 'a> {
                 build.profile
             ));
         }
-        if self.is_separate() {
+        if self.is_separate {
             sentences.push("Machine performance may differ from the other experiments.".to_owned());
         }
         sentences
@@ -284,7 +291,7 @@ impl<'c, 'a> Versions<'c, 'a> {
         let broken: String = broken
             .map(|name| format!(" However, {name} violated its guarantees."))
             .collect();
-        Some(if self.is_separate() {
+        Some(if self.is_separate {
             format!(
                 "In a separate comparison under {load}, {change}. Its throughput is not comparable with that in the other experiments.{broken}"
             )

@@ -13,8 +13,6 @@ pub(crate) mod grid;
 pub(crate) mod saturation;
 pub(crate) mod step;
 
-use std::path::Path;
-
 use telegraft_formats::settings::Setting;
 
 use super::failover;
@@ -45,22 +43,10 @@ pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     indexes.map(|at| &context.groups[at]).collect()
 }
 
-/// Returns the directories as the printed commands name them. A report stays true when its results
-/// are moved, so the commands run in the only directory, or in the parent of several.
+/// Returns the directories as the printed commands name them.
 pub(crate) fn command_paths(context: &Context<'_>) -> Vec<String> {
-    let paths: Vec<&Path> = context
-        .data
-        .sources
-        .iter()
-        .map(|source| &*source.path)
-        .collect();
-    let are_siblings = distinct(paths.iter().map(|path| path.parent())).len() == 1;
-    let spell = |path: &&Path| match path.file_name() {
-        _ if paths.len() == 1 => ".".to_owned(),
-        Some(name) if are_siblings => format!("./{}", name.display()),
-        _ => path.display().to_string(),
-    };
-    paths.iter().map(spell).collect()
+    let sources = context.data.sources.iter();
+    sources.map(|one| one.path_in_commands.clone()).collect()
 }
 
 fn results(context: &Context<'_>) -> Option<Table> {

@@ -1,0 +1,114 @@
+//! The built-in suites, whose findings are the answers that their reports begin with.
+
+use super::{Content, Finding, Marks, findings};
+use crate::lists::text_if;
+use crate::report::document::TableId;
+use crate::report::sections::results::sweep;
+use crate::report::sections::topics::{self, Headline, LATENCY_ANCHOR};
+use crate::report::wording::context::Context;
+
+/// What a built-in suite is about.
+pub(crate) struct Suite {
+    names: &'static [&'static str],
+    pub(crate) question: &'static str,
+    /// See [`Finding::topic`].
+    topic: &'static str,
+    /// The section of a report that answers the question.
+    anchor: &'static str,
+    /// The table with that answer.
+    pub(crate) table: TableId,
+}
+
+const SUITES: [Suite; 8] = [
+    Suite {
+        names: &["exam", "full"],
+        question: "What does consensus cost a chat?",
+        topic: "the cost of consensus",
+        anchor: "speed",
+        table: TableId::Transports,
+    },
+    Suite {
+        names: &["default", "replicas"],
+        question: "What do more replicas change?",
+        topic: "the number of replicas",
+        anchor: "replicas",
+        table: TableId::Replicas,
+    },
+    Suite {
+        names: &["conditions"],
+        question: "What do slower networks and disks add?",
+        topic: "slower networks and disks",
+        anchor: "settings",
+        table: TableId::Floor,
+    },
+    Suite {
+        names: &["places"],
+        question: "What does geo-distribution cost?",
+        topic: "geo-distribution",
+        anchor: "places",
+        table: TableId::Places,
+    },
+    Suite {
+        names: &["peers"],
+        question: "How do other systems compare?",
+        topic: "other systems",
+        anchor: "systems",
+        table: TableId::Systems,
+    },
+    Suite {
+        names: &["delivery"],
+        question: "How soon do readers see a message?",
+        topic: "deliveries",
+        anchor: "latency",
+        table: TableId::Delivery,
+    },
+    Suite {
+        names: &["elections"],
+        question: "How long does an election take?",
+        topic: "elections",
+        anchor: "elections",
+        table: TableId::Elections,
+    },
+    Suite {
+        names: &["growth"],
+        question: "What does maintenance cost?",
+        topic: "maintenance",
+        anchor: "growth",
+        table: TableId::Growth,
+    },
+];
+
+impl Suite {
+    /// Returns the suite that measured the first directory. A sweep over a suite is the user's own experiment.
+    pub(crate) fn of(context: &Context<'_>) -> Option<&'static Suite> {
+        let data = context.data;
+        let is_first = |suite: &&Suite| data.has_suite(0, suite.names);
+        let is_unchanged = !context.is_sweep() && !data.has_search();
+        SUITES.iter().find(is_first).filter(|_| is_unchanged)
+    }
+
+    /// Returns the answers of its report, beginning with that to its question.
+    pub(super) fn answers(&self, context: &Context<'_>) -> Vec<Finding> {
+        let mut headlines = topics::headlines(context);
+        headlines.sort_by_key(|headline| headline.anchor != self.anchor);
+        let answer = |headline: &Headline| {
+            let (label, text) = headline.labelled();
+            // This answer is no sentence.
+            let label = text_if(headline.anchor == LATENCY_ANCHOR, label + ": ");
+            Finding::from_sentence(headline.anchor, self.topic, label + &text)
+        };
+        let mut answers: Vec<Finding> = headlines.iter().map(answer).collect();
+        let Some(main) = answers.first_mut() else {
+            return findings(context);
+        };
+        // A finding that has the same answer also has its short form, and the notes on its values.
+        let is_same = |finding: &Finding| {
+            finding.anchor == main.anchor && matches!(finding.content, Content::Answer { .. })
+        };
+        match findings(context).into_iter().find(is_same) {
+            Some(finding) => *main = finding,
+            None => main.marks = Marks::new(context, &sweep::groups(context), &[]),
+        }
+        answers
+    }
+}
