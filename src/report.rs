@@ -105,8 +105,8 @@ pub(crate) struct Args {
     /// Write a paper about the results, as a LaTeX project.
     ///
     /// `main.tex` is written once and is then yours. The next time, only the files in `generated/` change.
-    /// The built-in suites and similar runs answer the paper's questions. Every other experiment gets a subsection,
-    /// and so does each `NAME=DIR,DIR`. A subsection inputs your `discussion-NAME.tex`. To change it, copy
+    /// One experiment, such as the exam, answers the paper's questions. Every other one gets a
+    /// subsection. A subsection inputs your `discussion-NAME.tex`. To change it, copy
     /// `generated/experiment-NAME.tex` beside `main.tex`.
     #[arg(long, value_name = "OUT", help_heading = INSTEAD_HEADING)]
     #[arg(conflicts_with_all = ["out", "export", "write_up", "ReportArgs"])]

@@ -226,8 +226,8 @@ fn description(file: &Path) -> String {
         .to_owned()
 }
 
-fn check_commands(path: &Path, tables: &Value) {
-    let page = fs::read_to_string(path.join("report.md")).expect("the report exists");
+/// Runs the commands of a `page` in `path`, which has its plots. They must give its `results` and `effects`.
+fn check_commands(path: &Path, page: &str, [shown, effects]: [&Value; 2]) {
     let mut figure = "";
     let mut plots = 0;
     let mut results = Value::Null;
@@ -253,8 +253,8 @@ fn check_commands(path: &Path, tables: &Value) {
         }
     }
     assert!(plots >= 2, "{page}");
-    assert_eq!(rows(&tables["results"]).len(), REPLICAS.len() * RATES.len());
-    for (at, row) in rows(&tables["results"]).iter().enumerate() {
+    assert_eq!(rows(shown).len(), REPLICAS.len() * RATES.len());
+    for (at, row) in rows(shown).iter().enumerate() {
         for (key, value) in row.as_object().expect("a row is an object") {
             let repeated = &results["rows"][at][key];
             // The report has a marked value as text, with three digits.
@@ -271,7 +271,7 @@ fn check_commands(path: &Path, tables: &Value) {
             }
         }
     }
-    for effect in rows(&tables["effects"]) {
+    for effect in rows(effects) {
         let mut cells = ratios
             .iter()
             .flat_map(|row| row.as_object().expect("a row is an object").values());
@@ -303,7 +303,30 @@ fn check(kind: Kind, metric: &str) {
                 );
             }
         }
-        check_commands(dir.path(), tables);
+        let page = fs::read_to_string(dir.path().join("report.md")).expect("the report exists");
+        check_commands(dir.path(), &page, [&tables["results"], &tables["effects"]]);
+    }
+}
+
+#[test]
+fn the_commands_of_each_experiment_in_a_report_give_its_own_tables_and_plots() {
+    let dir = TempDir::new().expect("a directory can be created");
+    let experiments = [
+        ("closed", Kind::Closed),
+        ("again", Kind::Closed),
+        ("open", Kind::Open),
+    ];
+    for (seed, (name, kind)) in (0..).zip(experiments) {
+        draw(kind, seed, &dir.path().join(name));
+    }
+    let line = "telegraft report open=open closed=closed again=again --out .";
+    let tables = &json(dir.path(), line)["tables"];
+    let page = fs::read_to_string(dir.path().join("report.md")).expect("the report exists");
+    for (name, _) in experiments {
+        let mut sections = page.split("\n## ");
+        let section = sections.find(|section| section.starts_with(name));
+        let own = ["results", "effects"].map(|table| &tables[format!("{table}--{name}")]);
+        check_commands(dir.path(), section.expect("it has a section"), own);
     }
 }
 

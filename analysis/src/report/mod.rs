@@ -57,7 +57,6 @@ use outline::{Entry, Outline};
 use output::values::Values;
 use output::{earlier, files, json, markdown, values};
 use own::{OwnReport, OwnTerminal};
-use sections::finding;
 use wording::context::Context;
 
 /// A report.
@@ -129,7 +128,7 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
     let values = with_contexts().map(|(entry, context)| {
         let has_prefix = entries.len() > 1 && entry.part.is_experiment();
         let prefix = has_prefix.then(|| entry.name.macro_prefix());
-        Values::new(context, prefix, &finding::findings(context))
+        Values::new(context, prefix, &entry.findings(context))
     });
     let ((own_reports, terminals), values): ((Vec<_>, Vec<_>), Vec<_>) =
         rayon::join(|| own_reports.unzip(), || values.collect());

@@ -28,8 +28,8 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_eigh
     assert!(generated("values").contains("\\HasActorControls"));
 
     let directory = exam.file_name().unwrap().to_str().unwrap();
+    assert!(generated("method").contains(&format!("directory {directory} (")));
     for expected in [
-        directory,
         "machine with",
         "over loopback",
         "the write outage is",

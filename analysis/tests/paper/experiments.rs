@@ -145,6 +145,7 @@ fn a_directory_joins_an_experiment_that_differs_in_one_setting() {
     for (edit, expected) in [
         (with_longer_warm_up, &["monday"][..]),
         (with_other_workload, &["monday", "tuesday"]),
+        (with_other_clients, &["monday", "tuesday"]),
     ] {
         let dir = tempfile::tempdir().unwrap();
         let paths = [
@@ -153,15 +154,6 @@ fn a_directory_joins_an_experiment_that_differs_in_one_setting() {
         ];
         assert_eq!(names(&paper(&paths)), expected);
     }
-    // A single configuration that joins nothing answers the paper's questions.
-    let dir = tempfile::tempdir().unwrap();
-    let files = paper(&[
-        sizes(dir.path(), "monday"),
-        results(dir.path(), "tuesday", &[with_other_clients]),
-    ]);
-    assert!(files["experiment-monday.tex"].contains("replicas (1 and 3)"));
-    assert!(files["speed-answer.tex"].contains("5 replicas and 8 clients"));
-    assert_unique_labels(&files);
 }
 
 #[test]
@@ -171,7 +163,7 @@ fn a_fault_joins_its_control_only_with_the_same_duration() {
         row.failover_ms = Some(150.0);
         row.duration_s = 9.0;
     };
-    for (edit, expected) in [(crash, ["calm"]), (longer_crash, ["crash"])] {
+    for (edit, expected) in [(crash, &["calm"][..]), (longer_crash, &["calm", "crash"])] {
         let dir = tempfile::tempdir().unwrap();
         let files = paper(&[
             results(dir.path(), "calm", &[|_| {}]),
@@ -215,9 +207,7 @@ fn the_exam_keeps_its_sections_beside_another_experiment() {
     }
     assert_unique_labels(&files);
     // The fixture's machine is not that of the exam.
-    for name in ["method.tex", "threats.tex"] {
-        assert_eq!(files[name].matches("used a machine").count(), 2, "{name}");
-    }
+    assert_eq!(files["method.tex"].matches("The runs of").count(), 2);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The texts of the paper, and the wording of reports.
 
+mod alone;
 mod conditions;
 mod exam;
 mod experiments;
@@ -244,7 +245,7 @@ fn the_first_of_several_directories_is_named_as_the_source_of_the_numbers() {
     let dir = tempfile::tempdir().unwrap();
     let paths = ["ours", "mine"].map(|name| dir.path().join(name));
     sweep(&paths[0], 3, &[load(3, 64, 930, 1.0)]);
-    sweep(&paths[1], 3, &[load(5, 8, 465, 1.0)]);
+    sweep(&paths[1], 3, &[load(3, 64, 465, 1.0)]);
     let origin = crate::write_default_paper(&paths, &dir.path().join("paper"))
         .unwrap()
         .origin;

@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use proptest::prelude::*;
-use proptest::sample::subsequence;
 use serde_json::Value;
 use telegraft_analysis::AnalysisError;
 use telegraft_analysis::report::{Arguments, Draft, default_out, draft, write_paper};
@@ -16,7 +14,7 @@ use super::subject::{generated, program_results};
 use crate::data;
 
 /// Parses a command line whose directories are below `root`.
-fn arguments(root: &Path, line: &str) -> Arguments {
+pub(super) fn arguments(root: &Path, line: &str) -> Arguments {
     let word = |word: &str| match word.split_once('=') {
         Some((name, directory)) => format!("{name}={}", root.join(directory).display()).into(),
         None => root.join(word),
@@ -24,27 +22,16 @@ fn arguments(root: &Path, line: &str) -> Arguments {
     Arguments::parse(&line.split(' ').map(word).collect::<Vec<PathBuf>>()).unwrap()
 }
 
-fn report(root: &Path, line: &str) -> Draft {
+pub(super) fn report(root: &Path, line: &str) -> Draft {
     draft(&arguments(root, line), &[]).unwrap()
 }
 
-fn json(draft: &Draft) -> Value {
+pub(super) fn json(draft: &Draft) -> Value {
     serde_json::from_str(&draft.json().unwrap()).unwrap()
 }
 
-/// Returns the known values in the rows of one experiment.
-fn rows(rows: &Value, experiment: &str) -> Vec<Value> {
-    let mut rows = rows.as_array().unwrap().clone();
-    rows.retain(|row| row.get("experiment").is_none_or(|name| name == experiment));
-    for row in &mut rows {
-        let cells = row.as_object_mut().unwrap();
-        cells.retain(|key, value| key != "experiment" && !value.is_null());
-    }
-    rows
-}
-
 /// Returns the macros that begin with `prefix`, without it.
-fn macros(file: &Path, prefix: &str) -> BTreeMap<String, String> {
+pub(super) fn macros(file: &Path, prefix: &str) -> BTreeMap<String, String> {
     let text = fs::read_to_string(file).unwrap();
     let definitions = text.lines().filter_map(|line| {
         let rest = line.strip_prefix("\\newcommand{\\")?.strip_prefix(prefix)?;
@@ -52,76 +39,6 @@ fn macros(file: &Path, prefix: &str) -> BTreeMap<String, String> {
         Some((name.to_owned(), value.to_owned()))
     });
     definitions.collect()
-}
-
-/// What an experiment's own report has.
-struct Alone {
-    json: Value,
-    macros: BTreeMap<String, String>,
-}
-
-#[test]
-fn an_experiment_has_the_same_numbers_alone_in_a_report_and_in_a_paper() {
-    let dir = tempfile::tempdir().unwrap();
-    let root = dir.path();
-    // All have one configuration in common, each with another throughput.
-    sizes(root, "sizes");
-    delays(root, "delays");
-    results(root, "one", &[|row| row.ok = 465]);
-    results(root, "two", &[|row| row.ok = 3_720]);
-    results(root, "three", &[|row| row.failover_ms = Some(150.0)]);
-    let experiments = vec![
-        ("sizes", "sizes", "ExperimentSizes"),
-        ("delays", "delays", "ExperimentDelays"),
-        ("busy=one", "busy", "ExperimentBusy"),
-        ("quiet=two", "quiet", "ExperimentQuiet"),
-        ("crash=three", "crash", "ExperimentCrash"),
-    ];
-    let out = root.join("out");
-    let values = out.join("tables/values.tex");
-    let mut alone = BTreeMap::new();
-    for (word, name, _) in &experiments {
-        let draft = report(root, word);
-        draft.write(&out).unwrap();
-        let own = Alone {
-            json: json(&draft),
-            macros: macros(&values, ""),
-        };
-        alone.insert(*name, own);
-    }
-    let config = ProptestConfig {
-        cases: 8,
-        max_shrink_iters: 10,
-        failure_persistence: None,
-        rng_seed: proptest::test_runner::RngSeed::Fixed(7),
-        ..ProptestConfig::default()
-    };
-    proptest!(config, |(chosen in subsequence(experiments.clone(), 2..=5).prop_shuffle())| {
-        let words: Vec<&str> = chosen.iter().map(|(word, ..)| *word).collect();
-        let line = words.join(" ");
-        let draft = report(root, &line);
-        draft.write(&out).unwrap();
-        let all = json(&draft);
-        write_paper(&arguments(root, &line), &[], &root.join("paper")).unwrap();
-        for (nth, (_, name, prefix)) in chosen.into_iter().enumerate() {
-            let own = &alone[name];
-            prop_assert_eq!(all["experiments"][nth]["name"].as_str(), Some(name));
-            let summary = |report: &Value| rows(&report["summary"]["rows"], name);
-            prop_assert_eq!(summary(&all), summary(&own.json));
-            for (table, content) in own.json["tables"].as_object().unwrap() {
-                let joined = rows(&all["tables"][table]["rows"], name);
-                prop_assert_eq!(joined, rows(&content["rows"], name), "{} of {}", table, name);
-            }
-            let in_report = macros(&values, prefix);
-            let in_paper = macros(&root.join("paper/generated/values.tex"), prefix);
-            prop_assert_eq!(&in_report, &in_paper);
-            let common: Vec<_> = own.macros.keys().filter(|key| in_paper.contains_key(*key)).collect();
-            prop_assert!(common.iter().any(|key| key.ends_with("Throughput")));
-            for key in common {
-                prop_assert_eq!(&in_paper[key], &own.macros[key]);
-            }
-        }
-    });
 }
 
 #[test]

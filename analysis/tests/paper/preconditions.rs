@@ -50,7 +50,7 @@ fn the_cost_of_replicas_and_its_cause_each_need_their_precondition() {
         let generated = paper(dir.path());
         let text = generated("conclusions");
         assert_eq!(
-            text.contains("Compared with 1 replica"),
+            text.contains("\\textbf{Compared with 1 replica"),
             has_cost,
             "{column}: {text}"
         );
@@ -182,12 +182,11 @@ fn a_sweep_with_a_missing_configuration_stays_a_sweep() {
 }
 
 #[test]
-fn a_workload_in_a_second_directory_makes_no_sweep() {
+fn a_workload_in_a_second_directory_is_another_experiment() {
     let first = users_results(&[load(3, 64, 930, 1.0)]);
     let second = users_results(&[other_workload(64)]);
     let files = super::subject::paper(&[first.path().to_owned(), second.path().to_owned()]);
-    assert!(!files["values.tex"].contains("HasExperiments"));
-    assert!(files["replicas-answer.tex"].contains("do not answer"));
+    assert_eq!(super::experiments::names(&files).len(), 2);
 }
 
 #[test]

@@ -182,7 +182,7 @@ fn the_error_of_a_shared_name_lists_a_name_for_each_value() {
 }
 
 #[test]
-fn two_runs_that_answer_the_questions_share_no_name() {
+fn two_single_runs_share_no_name() {
     let project = Project::new();
     results(project.root(), "plain", &[|_| {}]);
     let changed: Edit = |row| {
@@ -198,37 +198,6 @@ fn two_runs_that_answer_the_questions_share_no_name() {
         let mut values = project.alternatives(line, THROUGHPUT_KEY);
         values.sort();
         assert_eq!(values, ["2,750", "273"], "{line}");
-    }
-}
-
-#[test]
-fn a_built_in_suite_keeps_only_the_names_of_its_main_configurations() {
-    let project = Project::new();
-    sizes(project.root(), "sizes");
-    let exam = committed("exam").display().to_string();
-    let line = format!("{exam} sizes");
-    let together = project.macros(&line);
-    let rate = project.quote(&line, THROUGHPUT_KEY).unwrap();
-    assert_eq!(project.quote(&exam, THROUGHPUT_KEY).as_ref(), Ok(&rate));
-    assert_eq!(together[THROUGHPUT], number(&rate.replace(',', "")));
-    assert_eq!(
-        together[&format!("ExperimentSizes{THROUGHPUT}")],
-        number("2750")
-    );
-    let tail = |system| format!("latency/write-heavy/send/telegraft {system}/p99_ms");
-    assert!(project.quote(&line, &tail("x3")).is_ok());
-
-    // Both also have one replica, and the exam must not take these names from the experiment.
-    for name in ["OneReplicaWriteHeavy", "OneReplicaWriteHeavyCpusAll"] {
-        let Macro::Error(names) = &together[&format!("{name}Throughput")] else {
-            panic!("{name}");
-        };
-        assert_eq!(together[&names[1]], number("8250"));
-        assert!(matches!(&names[..], [own, _] if matches!(together[own], Macro::Value(_))));
-    }
-    for key in ["summary/write-heavy/1/ops_per_s", &tail("x1")] {
-        let error = project.quote(&line, key).unwrap_err();
-        assert!(error.contains("fits 2 values"), "{error}");
     }
 }
 

@@ -98,6 +98,10 @@ fn own_part(files: &Files, name: &str, prefix: &str) -> (Files, Vec<String>) {
     own.retain(|file, _| {
         file.starts_with(&format!("{name}/")) || *file == format!("experiment-{name}.tex")
     });
+    // Only a heading that another experiment has too gets the NAME.
+    for text in own.values_mut() {
+        *text = text.replace(&format!(" ({name})}}\n\\label"), "}\n\\label");
+    }
     let beginning = format!("\\newcommand{{\\Experiment{prefix}");
     let macros = files["values.tex"]
         .lines()
@@ -278,7 +282,7 @@ fn a_loop_in_descending_order_is_the_same_sweep() {
 }
 
 #[test]
-fn a_group_of_two_sweeps_plots_both_and_names_itself_in_its_captions() {
+fn a_group_of_two_sweeps_plots_both() {
     let project = Project::new();
     sizes(project.root(), "sizes");
     delays(project.root(), "delays");
@@ -290,8 +294,6 @@ fn a_group_of_two_sweeps_plots_both_and_names_itself_in_its_captions() {
                 format!("\n\\ExperimentPiece{{generated/my-net/figure-throughput-{setting}}}");
             assert!(subsection.contains(&shown), "{subsection}");
         }
-        let table = &files["my-net/table-results.tex"];
-        assert!(table.contains("{}My\\_Net\\text"), "{table}");
     }
 }
 
@@ -352,7 +354,7 @@ fn the_table_of_audits_counts_each_run_of_each_experiment_once() {
     let [first, second] = paths.each_ref().map(|path| path.display());
     let (files, _) = Project::new().generate(&format!("one={first} two={second} again={first}"));
     let table = &files["consistency-table.tex"];
-    for (name, path) in ["one", "two"].into_iter().zip(&paths) {
+    for (name, path) in ["the experiment", "the join"].into_iter().zip(&paths) {
         let mut reader = csv::Reader::from_path(path.join("runs.csv")).unwrap();
         let rows = reader.deserialize::<BTreeMap<String, String>>().flatten();
         let runs: BTreeSet<String> = rows.map(|row| row["run_id"].clone()).collect();
@@ -362,7 +364,7 @@ fn the_table_of_audits_counts_each_run_of_each_experiment_once() {
             "{table}"
         );
     }
-    assert!(!table.contains("\nagain &"), "{table}");
+    assert_eq!(table.matches("& telegraft &").count(), 2, "{table}");
 }
 
 #[test]
@@ -403,7 +405,7 @@ fn telegraft_beside_a_program_is_left_out_with_a_remedy_or_named_as_the_system()
     );
     let (files, paper) = project.generate("own delays=delays");
     assert!(!paper.left_out.concat().contains(&remedy));
-    assert!(files["experiment-delays.tex"].contains("RTT, for Telegraft (delays)}"));
+    assert!(files["experiment-delays.tex"].contains("RTT, for Telegraft}"));
     for file in ["delays/finding.tex", "abstract.tex", "conclusions.tex"] {
         assert!(files[file].contains("For Telegraft: "), "{}", files[file]);
     }

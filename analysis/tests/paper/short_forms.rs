@@ -83,7 +83,7 @@ fn only_the_subsection_has_its_heading() {
     set_column(&paths[1], "machine_stolen", "0.4");
     let files = paper(&paths);
     let (_, rest) = files["experiment-delays.tex"]
-        .split_once("subsubsection{")
+        .split_once("ExperimentHeading{")
         .unwrap();
     let (heading, _) = rest.split_once('}').unwrap();
     let heading = heading.to_lowercase();

@@ -3,11 +3,11 @@
 use std::fs;
 use std::process::{Command, Stdio};
 
-use telegraft_test_support::has_program;
+use telegraft_test_support::{ensure_column, has_program, set_cells};
 
 use super::experiments::{Edit, delays, labels, results, set_size, sizes};
 use super::revising::Project;
-use crate::committed;
+use super::subject::paper;
 use crate::fixtures::steady_sweep;
 
 const PACKAGES: &str = "\\usepackage{array,booktabs,graphicx,rotating,siunitx}";
@@ -95,47 +95,61 @@ fn the_method_needs_no_missing_font() {
 }
 
 #[test]
-fn the_sentences_on_an_experiments_floats_share_a_paragraph() {
+fn a_thesis_has_the_experiments_as_sections_and_refers_only_to_the_floats_that_it_shows() {
     if !has_program("pdflatex") {
         return;
     }
     let project = Project::new();
     sizes(project.root(), "sizes");
-    project.generate("sizes");
-    // Each reference logs the number of its paragraph, and each float its kind.
-    let preamble = "\\input{generated/pieces}\\newcount\\paragraphs\\AtBeginDocument{\
-        \\def\\ref#1{\\typeout{>\\the\\paragraphs}}\\def\\caption#1{\\typeout{>float}}}";
-    let [figure, results, effects] = [
-        "figure-throughput-replicas",
-        "table-results",
-        "table-effects",
-    ]
-    .map(|piece| format!("\\ExperimentPiece{{generated/sizes/{piece}}} % label\n"));
-    let text = format!(
-        "\\everypar{{\\advance\\paragraphs1 }}{figure}% A comment.\n{results}My own text.\n\n{effects}"
+    delays(project.root(), "delays");
+    let (files, _) = project.generate("sizes delays");
+    let copy = files["experiment-delays.tex"].lines();
+    let copy: Vec<&str> = copy.filter(|line| !line.contains("/figure-")).collect();
+    project.write("experiment-delays.tex", &copy.join("\n"));
+    project.write("discussion-sizes.tex", "\\input{own}");
+    project.write("own.tex", "\\typeout{>discussion}");
+    // The paper becomes a subdirectory of the thesis.
+    let moved = project.root().join("evaluation");
+    fs::rename(project.out(), &moved).unwrap();
+    fs::create_dir(project.out()).unwrap();
+    fs::rename(moved, project.out().join("evaluation")).unwrap();
+    let thesis = format!(
+        "\\documentclass{{report}}{PACKAGES}\\newcommand{{\\TelegraftDirectory}}{{evaluation/}}\
+         \\newcommand{{\\ExperimentHeading}}{{\\section}}\\input{{evaluation/generated/values}}\
+         \\begin{{document}}\\def\\ref#1{{\\typeout{{>#1}}}}\\chapter{{Evaluation}}\
+         \\input{{evaluation/generated/experiments}}\\end{{document}}"
     );
-    let (is_compiled, log) = project.compile_text(preamble, &text);
+    project.write("thesis.tex", &thesis);
+    project.compile("thesis");
+    let (is_compiled, log) = project.compile("thesis");
     assert!(is_compiled, "{log}");
-    let events: Vec<&str> = log
-        .lines()
-        .filter_map(|line| line.strip_prefix('>'))
-        .collect();
-    assert_eq!(events, ["1", "1", "float", "float", "3", "float"]);
+    let events = log.lines().filter_map(|line| line.strip_prefix('>'));
+    let expected = [
+        "fig:throughput-replicas-sizes",
+        "fig:latency-replicas-sizes",
+        "tab:results-sizes",
+        "tab:effects-sizes",
+        "discussion",
+        "tab:results-delays",
+        "tab:effects-delays",
+    ];
+    assert_eq!(events.collect::<Vec<_>>(), expected);
+    let labels = project.read("thesis.aux");
+    assert!(labels.contains("{sec:experiment-delays}{{1.2}"), "{labels}");
 }
 
 #[test]
-fn no_sentence_on_a_float_has_the_id_of_a_run() {
+fn a_subsection_states_its_set_up_and_its_notes_once() {
     let project = Project::new();
-    let (files, _) = project.generate(&committed("exam").display().to_string());
-    for file in ["consistency-figure.tex", "latency-figure.tex"] {
-        let (sentences, floats) = files[file].split_once("\n\n").unwrap();
-        assert!(
-            floats.contains(": telegraft-") && !sentences.contains("telegraft-"),
-            "{sentences}"
-        );
+    let runs = sizes(project.root(), "sizes").join("runs.csv");
+    ensure_column(&runs, "machine_stolen");
+    set_cells(&runs, "machine_stolen", "0.04", |row, _| row > 1);
+    let subsection = &paper(&[project.root().join("sizes")])["experiment-sizes.tex"];
+    for fact in ["64 clients", "3 trials of", "steal"] {
         assert_eq!(
-            sentences.matches("\\ref{").count(),
-            floats.matches("\\label{").count()
+            subsection.matches(fact).count(),
+            1,
+            "{fact} in {subsection}"
         );
     }
 }
@@ -233,25 +247,22 @@ fn no_float_waits_when_a_subsection_ends() {
 }
 
 #[test]
-fn the_file_of_each_float_refers_to_it_and_no_other_file_does() {
+fn one_text_refers_to_each_float() {
     let project = Project::new();
     sizes(project.root(), "sizes");
-    results(
-        project.root(),
-        "solo",
-        &[|row| row.workload = "solo".to_owned()],
-    );
-    let (files, _) = project.generate("sizes solo");
+    let exam: Edit = |row| row.suite = "exam".to_owned();
+    results(project.root(), "exam", &[exam]);
+    let (files, _) = project.generate("a=sizes exam");
     let labels = labels(&files);
-    assert!(labels.contains(&"tab:summary") && labels.contains(&"fig:throughput-replicas-sizes"));
+    assert!(labels.contains(&"tab:summary") && labels.contains(&"fig:throughput-replicas-a"));
     for text in files.values() {
         let floats = text.split("\\caption{").skip(1);
         for float in floats {
             let (_, rest) = float.split_once("\\label{").unwrap();
             let label = rest.split(['}', '\\']).next().unwrap();
-            let reference = format!("\\ref{{{label}}}");
-            let referring = files.values().filter(|text| text.contains(&reference));
-            assert!(referring.eq([text]), "{label}");
+            let references = [format!("\\ref{{{label}}}"), format!("e}}{{{label}}}")];
+            let refers = |text: &&String| references.iter().any(|one| text.contains(one));
+            assert_eq!(files.values().filter(refers).count(), 1, "{label}");
         }
     }
 }
@@ -263,7 +274,7 @@ fn equal_experiments_have_different_headings_with_their_names_as_plain_text() {
     sizes(project.root(), "other");
     let (files, _) = project.generate("one=a`b`c Замер=other");
     let headings = files.values().filter_map(|text| {
-        let (_, rest) = text.split_once("\\subsubsection{")?;
+        let (_, rest) = text.split_once("\\ExperimentHeading{")?;
         rest.lines().next()
     });
     let headings: Vec<&str> = headings.collect();
@@ -271,9 +282,9 @@ fn equal_experiments_have_different_headings_with_their_names_as_plain_text() {
     for name in [" (one)}", " (Zamer)}"] {
         assert!(headings.iter().any(|heading| heading.ends_with(name)));
     }
-    let description = &files["one/description.tex"];
+    let method = &files["method.tex"];
     assert!(
-        description.contains("a\\textasciigrave{}b") && !description.contains("\\texttt{b}"),
-        "{description}"
+        method.contains("a\\textasciigrave{}b") && !method.contains("\\texttt{b}"),
+        "{method}"
     );
 }

@@ -19,6 +19,7 @@ use crate::input::arguments::Arguments;
 use crate::input::data::Data;
 use crate::input::gather::Directories;
 use crate::input::precedence;
+use crate::report::sections::finding::{self, Finding};
 use crate::report::wording::context::Context;
 use crate::{AnalysisError, MAX_EXPERIMENTS};
 use names::{Name, Written};
@@ -52,6 +53,15 @@ impl Entry {
             Context::new(&self.data)
         } else {
             Context::of_experiment(&self.data)
+        }
+    }
+
+    /// Returns the findings on its own directories. `context` is its [`Entry::context`].
+    pub(crate) fn findings(&self, context: &Context<'_>) -> Vec<Finding> {
+        if self.has_attachments() {
+            finding::findings(&Context::of_experiment(&self.part.all_systems))
+        } else {
+            finding::findings(context)
         }
     }
 
@@ -161,8 +171,7 @@ impl Outline {
         let mut parts: Vec<Part> = parts.collect();
         let tests = self.whole.consistency_tests();
         match &parts[..] {
-            [] => parts.push(self.part((0..self.whole.sources.len()).collect())),
-            _ if tests.is_empty() => {}
+            [_, ..] if tests.is_empty() => {}
             // Its report answers the question on consistency too.
             [only] if !only.has_own_question() => {}
             _ => parts.push(self.part(tests)),

@@ -5,7 +5,6 @@ use super::conclusions::{
 };
 use super::experiments::description;
 use super::experiments::subsection::Experiment;
-use super::method::directories_sentence;
 use super::statements::{self, Statement};
 use super::{Results, latency, latex, speed};
 use crate::groups::group::Group;
@@ -50,13 +49,6 @@ pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> St
     });
     let mut ending = statements::shared_sentences(&all);
     ending.extend(statements::disturbances(&all));
-    // Each subsection names its directories.
-    if experiments.is_empty() {
-        ending.push(directories_sentence(
-            results.presented.context.data,
-            versions,
-        ));
-    }
     let mut parts = vec![
         opening(results, experiments),
         [design(context), own_sentences(&performance)].concat(),

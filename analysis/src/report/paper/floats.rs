@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::experiments::PartReport;
 use super::generated::GeneratedFile;
 use super::latex::{GENERATED, paragraph};
-use crate::lists::{capitalized, distinct, join_non_empty, listed, uncapitalized};
+use crate::lists::{capitalized, distinct, listed, text_if};
 use crate::report::document::{Document, Figure, Table, Text};
 use crate::report::output::table::latex::{escape, macro_name};
 use crate::report::wording::cells::{count_equal_faults, numbered};
@@ -76,9 +76,6 @@ impl Floats {
         }
         // The method has the workloads and the machine.
         table.conditions.clear();
-        table.caption = table.caption.typeset();
-        table.fix_value_notes(|_| true);
-        table.notes = table.notes.iter().map(Text::typeset).collect();
         if let Some(at) = table.position("transport") {
             table.columns[at] = table.columns[at]
                 .clone()
@@ -144,16 +141,30 @@ impl Floats {
         caveats_paragraph(&distinct(caveats))
     }
 
+    /// Returns the references to all floats, for the end of the text before them.
+    pub(super) fn references(&self) -> String {
+        let figures = self.figures.iter().filter(|named| !named.figure.is_blank());
+        let figures = figures.map(|named| (Kind::Figure, named.name.clone()));
+        let tables = self
+            .tables
+            .iter()
+            .map(|one| (Kind::Table, one.name.clone()));
+        references(figures.chain(tables))
+    }
+
     pub(super) fn figures_latex(&self) -> String {
         let figures = self.figures.iter();
-        after_sentences(figures.map(|named| Referenced::in_generated(&named.name, &named.figure)))
+        figures
+            .map(|named| float(&named.name, &named.figure))
+            .collect()
     }
 
     pub(super) fn tables_latex(&self) -> String {
-        let tables = self.tables.iter();
-        let tables = tables.map(|table| Referenced::table(table, table.title()));
+        let tables = self.tables.iter().cloned().map(table_float);
         let blank = self.blank_tables.iter();
-        after_sentences(tables.chain(blank.map(|name| Referenced::omitted(Kind::Table, name))))
+        tables
+            .chain(blank.map(|name| omitted(Kind::Table, name)))
+            .collect()
     }
 
     pub(super) fn pdfs(&self) -> impl Iterator<Item = GeneratedFile> {
@@ -209,114 +220,60 @@ pub(super) fn named(noun: &str, references: &[String]) -> Option<String> {
     }
 }
 
-/// A float with the sentence that refers to it. ⚠ Both belong into one file, so that an author who
-/// drops the float is left with no broken reference.
-struct Referenced {
-    sentence: String,
-    float: String,
-}
-
-impl Referenced {
-    fn new(kind: Kind, name: &str, subject: &str, float: String) -> Referenced {
-        let sentence = format!(
-            "{}~\\ref{{{}:{name}}} shows the {}.\n",
-            capitalized(kind.counter()),
-            kind.prefix(),
-            escape::escape(uncapitalized(subject).trim_start_matches("the "))
-        );
-        Referenced { sentence, float }
-    }
-
-    /// Keeps the label of an omitted float, because an author's text may refer to it. It gets the
-    /// number of the last float of its kind, and not that of the section.
-    fn omitted(kind: Kind, name: &str) -> Referenced {
-        Referenced {
-            sentence: String::new(),
-            float: format!(
-                "{{\\expandafter\\edef\\csname @currentlabel\\endcsname{{\\the{}}}\\label{{{}:{name}}}}}\n",
-                kind.counter(),
-                kind.prefix()
-            ),
-        }
-    }
-
-    fn table(table: &Table, subject: &str) -> Referenced {
-        Referenced::new(
-            Kind::Table,
-            &table.name,
-            subject,
-            table.latex_on_wide_page(),
-        )
-    }
-
-    /// Takes a figure whose label and file have the same name.
-    fn in_generated(name: &str, figure: &Figure) -> Referenced {
-        Referenced::figure(name, &format!("{GENERATED}/{name}"), figure)
-    }
-
-    fn figure(name: &str, path: &str, figure: &Figure) -> Referenced {
-        if figure.is_blank() {
-            return Referenced::omitted(Kind::Figure, name);
-        }
-        // A stress run has three rows for each replica.
-        let width = if is_stress(figure) { 0.72 } else { 0.62 };
-        let float = format!(
-            "\\begin{{figure}}[htbp]\n\\centering\n\
-             \\includegraphics[width={width}\\linewidth,height=0.58\\textheight,keepaspectratio]{{{path}.pdf}}\n\
-             \\caption{{{}. {}}}\n\\label{{fig:{name}}}\n\\end{{figure}}\n",
-            escape::escape(&figure.title),
-            escape::marked_up(figure.whole_caption().spans())
-        );
-        Referenced::new(Kind::Figure, name, &subject(path, figure), float)
-    }
-
-    /// Returns a file of its own. `\ExperimentPiece` holds the float back until the paragraph ends.
-    fn piece(self) -> String {
+/// Returns the LaTeX that prints `(Figure 2, Table 5)`. ⚠ It leaves out the floats that a paper lacks, so an
+/// author who drops one is left with no broken reference.
+pub(super) fn references(floats: impl Iterator<Item = (Kind, String)>) -> String {
+    let reference = |(kind, name): (Kind, String)| {
         format!(
-            "{}\\providecommand{{\\ExperimentFloat}}[1]{{\\par#1}}\\ExperimentFloat{{%\n{}}}%\n",
-            self.sentence, self.float
+            "\\do{{{}}}{{{}:{name}}}",
+            capitalized(kind.counter()),
+            kind.prefix()
         )
-    }
+    };
+    let list: String = floats.map(reference).collect();
+    let command = format!("\\ifdefined\\FloatReferences\\FloatReferences{{{list}}}\\fi");
+    text_if(!list.is_empty(), command)
 }
 
-fn is_stress(figure: &Figure) -> bool {
-    figure.name.starts_with("stress-")
-}
-
-/// Words a figure's title for a sentence. Only the caption has the id of a run.
-fn subject(path: &str, figure: &Figure) -> String {
-    let is_numbered = path.ends_with(|c: char| c.is_ascii_digit());
-    let which = if is_numbered { "another" } else { "one" };
-    match figure.title.split_once(": ") {
-        _ if is_stress(figure) => format!("course of {which} stress run"),
-        Some((topic, _)) if is_timeline(figure) => format!("{topic} in {which} run"),
-        _ => figure.title.replacen(": ", " for ", 1),
-    }
+/// Keeps the label of an omitted float, because an author's text may refer to it. It gets the
+/// number of the last float of its kind, and not that of the section.
+fn omitted(kind: Kind, name: &str) -> String {
+    format!(
+        "{{\\expandafter\\edef\\csname @currentlabel\\endcsname{{\\the{}}}\\label{{{}:{name}}}}}\n",
+        kind.counter(),
+        kind.prefix()
+    )
 }
 
 pub(super) fn is_timeline(figure: &Figure) -> bool {
     figure.name.starts_with("timeline-")
 }
 
-/// Returns the sentences as one paragraph, and then the floats. LaTeX could put a float that stands
-/// within a paragraph into the middle of a sentence.
-fn after_sentences(all: impl IntoIterator<Item = Referenced>) -> String {
-    let parts = all.into_iter().map(|one| (one.sentence, one.float));
-    let (sentences, floats): (String, String) = parts.unzip();
-    join_non_empty([sentences, floats], "\n")
+pub(super) fn table_float(mut table: Table) -> String {
+    table.caption = table.caption.typeset();
+    table.fix_value_notes(|_| true);
+    table.notes = table.notes.iter().map(Text::typeset).collect();
+    table.latex_on_wide_page()
 }
 
-/// Returns a figure whose label and file have the same name, after its sentence.
+/// Returns a figure whose label and file have the same name.
 pub(super) fn float(name: &str, figure: &Figure) -> String {
-    after_sentences([Referenced::in_generated(name, figure)])
+    figure_float(name, &format!("{GENERATED}/{name}"), figure)
 }
 
-/// Returns the piece of a table, with a sentence that says that it shows the `subject`.
-pub(super) fn table_float(table: &Table, subject: &str) -> String {
-    Referenced::table(table, subject).piece()
-}
-
-/// Returns the piece of a figure with the label `fig:NAME`. The `path` of its plot has no extension.
+/// Returns a figure with the label `fig:NAME`. The `path` of its plot has no extension.
 pub(super) fn figure_float(name: &str, path: &str, figure: &Figure) -> String {
-    Referenced::figure(name, path, figure).piece()
+    if figure.is_blank() {
+        return omitted(Kind::Figure, name);
+    }
+    // A stress run has three rows for each replica.
+    let is_stress = figure.name.starts_with("stress-");
+    let width = if is_stress { 0.72 } else { 0.62 };
+    format!(
+        "\\begin{{figure}}[htbp]\n\\centering\n\
+         \\includegraphics[width={width}\\linewidth,height=0.58\\textheight,keepaspectratio]{{{path}.pdf}}\n\
+         \\caption{{{}. {}}}\n\\label{{fig:{name}}}\n\\end{{figure}}\n",
+        escape::escape(&figure.title),
+        escape::marked_up(figure.whole_caption().spans())
+    )
 }

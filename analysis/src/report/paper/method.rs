@@ -4,11 +4,11 @@ use telegraft_formats::results::Environment;
 
 use super::experiments::PartReport;
 use super::experiments::subsection::Experiment;
-use super::latex::{list, paragraph};
+use super::latex::{list, paragraph, prose};
 use super::workloads;
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, listed, present, span};
+use crate::lists::{grouped_by, listed, present, span};
 use crate::number::sig3;
 use crate::report::document::{Block, Cell, Table, TableId, Text};
 use crate::report::sections::finding::Form;
@@ -33,25 +33,24 @@ pub(super) fn threats(
             runs if runs.iter().all(Run::is_stress) => "The stress runs",
             _ => "The answers to the questions",
         };
-        parts.push((title.to_owned(), &questions.context));
+        parts.push((title.to_owned(), String::new(), &questions.context));
     }
     for experiment in experiments {
         let subject = experiment.subject(Form::Full, experiments);
-        parts.push((format!("The results on {subject}"), experiment.context()));
+        let section = format!(" (Section~{})", experiment.reference());
+        parts.push((
+            format!("The results on {subject}"),
+            section,
+            experiment.context(),
+        ));
     }
     let mut text = list(&threats::threats(presented));
-    if !experiments.is_empty()
-        && let Some(machines) = machines(presented.data)
-    {
-        text += &paragraph(&Text::plain(machines));
-    }
-    for (title, context) in &parts {
+    for (title, section, context) in &parts {
         let warnings = warnings::sentences(context, Audience::Examiner).join(" ");
-        text += &paragraph(&if parts.len() == 1 || warnings.is_empty() {
-            Text::plain(warnings)
-        } else {
-            Text::emphasis(format!("{title}.")).then(Text::plain(format!(" {warnings}")))
-        });
+        if parts.len() > 1 && !warnings.is_empty() {
+            text += &format!("{}{section}. ", prose(&Text::emphasis(title)));
+        }
+        text += &paragraph(&Text::plain(warnings));
     }
     text
 }
@@ -101,22 +100,6 @@ pub(super) fn origin(data: &Data, has_experiments: bool) -> String {
         ),
         one => format!("The numbers come from the directory {}.", one.concat()),
     }
-}
-
-/// Like [`origin`], with only the names.
-pub(super) fn directories_sentence(data: &Data, versions: Option<&Versions<'_, '_>>) -> String {
-    let names = data.sources.iter().map(|source| source.name.as_str());
-    let names = names.chain(versions.map(Versions::directory));
-    let names = distinct(names.map(|name| format!("“{name}”")));
-    let noun = if names.len() == 1 {
-        "directory"
-    } else {
-        "directories"
-    };
-    format!(
-        "The measurements are stored in the {noun} {}.",
-        listed(&names, "and")
-    )
 }
 
 /// Describes the runs, the workloads and the machines.

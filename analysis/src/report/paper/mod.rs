@@ -41,7 +41,7 @@ use crate::report::outline::names::Name;
 use crate::report::outline::{Entry, Outline, Part, PartReport};
 use crate::report::output::table::latex::escape::escape;
 use crate::report::output::values::{self, Values};
-use crate::report::sections::finding::{self, Form};
+use crate::report::sections::finding::Form;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
@@ -227,7 +227,7 @@ fn numbers(
     let values = values.map(|(entry, context)| {
         let has_prefix = has_prefixes && entry.part.is_experiment();
         let prefix = has_prefix.then(|| entry.name.macro_prefix());
-        Values::new(context, prefix, &finding::findings(context))
+        Values::new(context, prefix, &entry.findings(context))
     });
     let all: Vec<Values<'_>> = values.collect();
     for (entry, values) in zip(&outline.entries, &all) {
@@ -251,6 +251,7 @@ fn texts_and_plots(
         results.versions.as_ref(),
     );
     let inputs: String = experiments.iter().map(Experiment::input).collect();
+    let inputs = experiments::input_commands() + &inputs;
     let aspects = experiments.iter().map(|experiment| {
         let subject = escape(&capitalized(&experiment.subject(Form::Full, experiments)));
         format!("\\item {subject} (Section~{}).\n", experiment.reference())
@@ -269,8 +270,10 @@ fn texts_and_plots(
     ]
     .map(|(name, text)| (name.to_owned(), text))
     .into();
-    let mut files: Vec<GeneratedFile> =
-        experiments.par_iter().flat_map(Experiment::files).collect();
+    let mut files: Vec<GeneratedFile> = experiments
+        .par_iter()
+        .flat_map(|one| one.files(experiments))
+        .collect();
     for section in sections {
         let mut answer = section.answer_latex(presented.context.data, experiments);
         let mut tables = section.floats.tables_latex();

@@ -13,6 +13,7 @@ use crate::input::system::Subject;
 use crate::lists::{join_non_empty, listed, present, text_if};
 use crate::report::document::{Document, Figure, Table, TableId, Text};
 use crate::report::sections::answers::Question;
+use crate::report::sections::finding::Form;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{
     self, actors, consistency, elections, failover, faults, floor, places, stress, systems,
@@ -123,9 +124,10 @@ impl PaperSection {
         let text: String = self.answer.iter().map(latex::paragraph).collect();
         let missing = self.missing_evidence;
         format!(
-            "{}{}\n{}{}",
+            "{}{}{}\n\n{}{}",
             missing.map_or(String::new(), |text| with_advice(text, command, data)),
             text.trim_end(),
+            self.floats.references(),
             list(&self.details),
             self.floats.caveats()
         )
@@ -285,22 +287,32 @@ fn lags_table(results: &Results<'_>, experiments: &[Experiment<'_>]) -> Option<T
     // A directory that two experiments share counts for the first.
     let name_of_part = |group: &Group<'_>| {
         let source = presented.context.source(group);
-        let experiment = experiments.iter().find(|experiment| {
-            let sources = &experiment.context().data.sources;
-            sources.iter().any(|other| other.path == source.path)
-        });
-        experiment
-            .map_or(&source.name, |experiment| &experiment.name.readable)
-            .clone()
+        let has_source = |report: &PartReport<'_>| {
+            let mut sources = report.context.data.sources.iter();
+            sources.any(|other| other.path == source.path)
+        };
+        match experiments.iter().find(|one| has_source(one.report)) {
+            Some(experiment) => experiment.subject(Form::Short, experiments),
+            None if has_source(results.questions) => "the questions".to_owned(),
+            None => "the two versions".to_owned(),
+        }
     };
     Some(consistency::table_by_experiment(&presented.context, name_of_part).brief())
 }
 
 /// Returns the table of the summary, with the facts that are about its rows.
-pub(super) fn summary_table(report: &PartReport<'_>) -> Option<Table> {
+/// `shorten` removes from the load what the text before the table states.
+pub(super) fn summary_table(
+    report: &PartReport<'_>,
+    shorten: impl Fn(&str) -> String,
+) -> Option<Table> {
     // Gaps appear in the consistency section, and hints in the latency section. Notes advise the user.
     let mut facts = summary::facts(&report.context, &report.summary.rows);
     facts.retain(|fact| !matches!(fact.label, Label::Gaps | Label::Hints | Label::Notes));
+    for fact in facts.iter_mut().filter(|fact| fact.label == Label::Load) {
+        fact.text = shorten(&fact.text);
+    }
+    facts.retain(|fact| !fact.text.is_empty());
     let caption = Text::plain(join_non_empty(facts.iter().map(Fact::sentence), " "));
     table(&report.document, TableId::Summary).map(|table| Table { caption, ..table })
 }
@@ -314,7 +326,10 @@ fn throughput_section(report: &PartReport<'_>, has_experiments: bool) -> PaperSe
     } = report;
     let (mut overview, in_overview) = match table(document, TableId::Transports) {
         Some(table) => (Some(table), transports::with_ceilings(context)),
-        None => (summary_table(report), summary::groups(context)),
+        None => (
+            summary_table(report, str::to_owned),
+            summary::groups(context),
+        ),
     };
     let mut throughput = speed::table(context, &in_overview);
     // An empty table would only have repeated the overview, which takes over its caveats.

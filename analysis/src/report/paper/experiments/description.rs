@@ -2,14 +2,18 @@
 
 use telegraft_formats::settings::Setting;
 
+use super::repetitions::Stated;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
+use crate::input::op::ALL;
 use crate::lists::{distinct, listed, present, text_if};
 use crate::report::document::set_up_sentence;
 use crate::report::sections::results::{failover, sweep};
 use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope, title};
+use crate::report::wording::phrases::main_op;
+use crate::report::wording::trials;
 
 /// More kinds of faults would not fit into a heading.
 const MAX_NAMED_FAULTS: usize = 3;
@@ -67,12 +71,33 @@ fn faults(groups: &[&Group<'_>]) -> String {
 /// Says what an experiment varied, and what its configurations have in common:
 /// `The experiment varies the number of replicas (1, 3 and 5).`, and then the set-up.
 pub(in crate::report::paper) fn design(context: &Context<'_>) -> Vec<String> {
+    let (varied, set_up) = varied_and_set_up(context);
+    let varied = (!varied.is_empty()).then(|| format!("The experiment varies {varied}."));
+    present([varied, set_up_sentence(&set_up)])
+}
+
+/// Returns what the [`design`] and the sentence on the trials state.
+pub(super) fn stated(context: &Context<'_>) -> Stated {
+    let groups = sweep::groups(context);
+    let operations = distinct(groups.iter().map(|group| main_op(group)));
+    let operation = match operations[..] {
+        [only] => only,
+        _ => ALL,
+    };
+    let trials = trials::in_caption(&groups).trim_start().content();
+    let (_, set_up) = varied_and_set_up(context);
+    Stated {
+        set_up,
+        operation: format!("{operation} operations"),
+        sentences: present([(!trials.is_empty()).then_some(trials)]),
+    }
+}
+
+fn varied_and_set_up(context: &Context<'_>) -> (String, String) {
     let mut scope = Scope::default();
     if context.data.has_search() {
         scope.shown.push(Key::Of(Setting::Rate));
     }
     let mut description = Description::new(context, &sweep::groups(context), &scope);
-    let varied = description.take_varied();
-    let varied = (!varied.is_empty()).then(|| format!("The experiment varies {varied}."));
-    present([varied, set_up_sentence(&description.short())])
+    (description.take_varied(), description.short())
 }

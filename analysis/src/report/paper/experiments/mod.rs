@@ -4,12 +4,15 @@
 //! |---|---|
 //! | `description.rs` | its heading, and what it varied |
 //! | `pieces.rs` | its figures and tables |
+//! | `repetitions.rs` | what its floats leave to its text |
 //! | `subsection.rs` | its files, which use the LaTeX commands of `pieces.tex` |
 
 pub(super) mod description;
 mod pieces;
+mod repetitions;
 pub(super) mod subsection;
 
+use super::latex::GENERATED;
 use crate::input::data::Data;
 use crate::input::system::Subject;
 use crate::lists::distinct;
@@ -18,6 +21,13 @@ pub(super) use crate::report::outline::{Part, PartReport};
 
 /// Defines the LaTeX commands of the experiments' subsections.
 pub(super) const COMMANDS: &str = include_str!("pieces.tex");
+
+/// Returns the line that defines these commands. A thesis may have the paper in a subdirectory.
+pub(super) fn input_commands() -> String {
+    format!(
+        "\\providecommand{{\\TelegraftDirectory}}{{}}\\input{{\\TelegraftDirectory {GENERATED}/pieces}}\n"
+    )
+}
 
 /// Returns what the method, the threats and the verdict on consistency cover, unless that is one part.
 pub(super) fn union(

@@ -2,6 +2,7 @@
 //! other experiment.
 
 use super::PartReport;
+use super::repetitions::Stated;
 use crate::groups::metric::Metric;
 use crate::lists::present;
 use crate::report::document::{Block, Figure, Table, TableId};
@@ -45,8 +46,8 @@ pub(super) struct Pieces {
 impl Pieces {
     /// Takes the lead floats of the experiment's report. Those that the paper's questions would choose
     /// are optional.
-    pub(super) fn new(report: &PartReport<'_>) -> Pieces {
-        let mut lead = Floats::new(lead_figures(report), lead_tables(report));
+    pub(super) fn new(report: &PartReport<'_>, stated: &Stated) -> Pieces {
+        let mut lead = Floats::new(lead_figures(report), lead_tables(report, stated));
         lead.match_report(report);
         let sections = questions::on_measurements(report, true);
         let mut optional = Floats::default();
@@ -147,14 +148,15 @@ fn figures_of_further_settings(report: &PartReport<'_>) -> Vec<Figure> {
     chosen.cloned().collect()
 }
 
-fn lead_tables(report: &PartReport<'_>) -> Vec<Table> {
+fn lead_tables(report: &PartReport<'_>, stated: &Stated) -> Vec<Table> {
     let context = &report.context;
     let table = |id| report.document.table(id).map(Table::brief);
     // The probes of a search are no sweep, and some are meant to be overloaded.
     if let Some(capacity) = table(TableId::Capacity) {
         return vec![capacity];
     }
-    let mut results = table(TableId::Results).or_else(|| questions::summary_table(report));
+    let mut results = table(TableId::Results)
+        .or_else(|| questions::summary_table(report, |load| stated.beyond(load)));
     if let Some(results) = &mut results {
         let groups = sweep::groups(context);
         results.caveats = caveats::sentences(context, &groups);

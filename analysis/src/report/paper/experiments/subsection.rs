@@ -1,10 +1,11 @@
 //! Writes the files of one experiment: `experiment-NAME.tex`, and its pieces in the directory `NAME/`.
 //!
-//! ⚠ Authors copy the former, so it has no measured value. No piece refers to another, and none
+//! ⚠ Authors copy the former, so it has no measured value. No piece needs another, and none
 //! depends on another experiment.
 
 use super::pieces::{Piece, Pieces, is_timeline, lead};
-use super::{PartReport, description};
+use super::repetitions::{Stated, shared_notes};
+use super::{PartReport, description, input_commands};
 use crate::input::system::Subject;
 use crate::lists::{capitalized, distinct, listed, text_if, uncapitalized};
 use crate::report::document::{Table, Text};
@@ -13,10 +14,11 @@ use crate::report::outline::names::Name;
 use crate::report::output::table::latex::escape::escape;
 use crate::report::output::values::Values;
 use crate::report::paper::author::Role;
-use crate::report::paper::floats::{Kind, caveats_paragraph, figure_float, table_float};
+use crate::report::paper::floats::{
+    Kind, caveats_paragraph, figure_float, references, table_float,
+};
 use crate::report::paper::generated::GeneratedFile;
-use crate::report::paper::latex::{GENERATED, paragraph};
-use crate::report::paper::method::directories_sentence;
+use crate::report::paper::latex::{GENERATED, paragraph, prose};
 use crate::report::sections::finding::{self, Finding, Form, Suite};
 use crate::report::sections::results::sweep;
 use crate::report::wording::context::Context;
@@ -30,8 +32,10 @@ const INSTRUCTIONS: &str = "\
 /// Returns the subsection of an experiment that no longer exists: a box, so that the paper compiles.
 pub(in crate::report::paper) fn placeholder(id: &str) -> GeneratedFile {
     let stem = format!("{}{id}", Role::Subsection.prefix());
-    let text =
-        format!("\\input{{{GENERATED}/pieces}}\n\\ExperimentMissing{{{GENERATED}/{stem}}}\n");
+    let text = format!(
+        "{}\\ExperimentMissing{{{GENERATED}/{stem}}}\n",
+        input_commands()
+    );
     GeneratedFile::tex(&stem, &text)
 }
 
@@ -40,11 +44,10 @@ pub(in crate::report::paper) struct Experiment<'r> {
     pub(in crate::report::paper) name: &'r Name,
     pub(in crate::report::paper) report: &'r PartReport<'r>,
     heading: String,
+    stated: Stated,
     pieces: Pieces,
     /// Whether it is a built-in suite, whose further findings are not about its question.
     is_suite: bool,
-    /// Whether the author chose its name.
-    is_named: bool,
     /// The system that was measured, unless it is the paper's main system.
     other_system: Option<&'r str>,
     findings: Vec<Finding>,
@@ -54,7 +57,7 @@ pub(in crate::report::paper) struct Experiment<'r> {
 
 impl<'r> Experiment<'r> {
     pub(in crate::report::paper) fn new(
-        Entry { name, part, .. }: &'r Entry,
+        Entry { name, .. }: &'r Entry,
         report: &'r PartReport<'r>,
         main_system: &Subject,
     ) -> Self {
@@ -69,14 +72,13 @@ impl<'r> Experiment<'r> {
             || description::heading(&report.context),
             |suite| suite.question.to_owned(),
         );
-        // The name makes the heading unique, whatever the other experiments are.
-        let heading = format!("{topic}{system} ({})", name.unique_readable());
+        let stated = description::stated(&report.context);
         Experiment {
             name,
             report,
-            heading,
-            pieces: Pieces::new(report),
-            is_named: part.name.is_some(),
+            heading: topic + &system,
+            pieces: Pieces::new(report, &stated),
+            stated,
             other_system,
             findings: finding::results(&report.context),
             is_suite: suite.is_some(),
@@ -100,6 +102,7 @@ impl<'r> Experiment<'r> {
         all: &[Experiment<'_>],
     ) -> String {
         let text = match self.quoted_in(form) {
+            [] if all.is_empty() => "The experiment has no valid run.".to_owned(),
             [] => format!("{} has no valid run.", capitalized(&self.by_name())),
             findings => finding::paragraph_in(form, findings, &self.others(form, all)),
         };
@@ -163,7 +166,7 @@ impl<'r> Experiment<'r> {
         let topics = self.topics(form);
         let is_alike =
             |other: &Experiment<'_>| other.name.id != self.name.id && other.topics(form) == topics;
-        self.is_named || topics.is_empty() || all.iter().any(is_alike)
+        topics.is_empty() || all.iter().any(is_alike)
     }
 
     fn topics(&self, form: Form) -> String {
@@ -202,10 +205,35 @@ impl<'r> Experiment<'r> {
         format!("{GENERATED}/{}/{file}", self.name.id)
     }
 
-    pub(in crate::report::paper) fn files(&self) -> Vec<GeneratedFile> {
+    /// Returns its files in a paper with `all` experiments.
+    pub(in crate::report::paper) fn files(&self, all: &[Experiment<'_>]) -> Vec<GeneratedFile> {
         let directory = &self.name.id;
-        let lead_tables = lead(&self.pieces.tables);
-        let caveats = distinct(lead_tables.flat_map(|table| table.caveats.clone()));
+        let lead_tables: Vec<_> = lead(&self.pieces.tables).collect();
+        let lead_figures: Vec<_> = lead(&self.pieces.figures).collect();
+        let finding = self.findings_in(Form::Full, &[]);
+        let mut caveats = distinct(lead_tables.iter().flat_map(|table| table.caveats.clone()));
+        let shared = shared_notes(&lead_tables, &lead_figures);
+        caveats.extend(
+            shared
+                .iter()
+                .filter(|note| !finding.contains(*note))
+                .cloned(),
+        );
+        let caveats = distinct(caveats);
+        let notes = lead_tables.iter().flat_map(|table| table.value_notes());
+        let notes = notes
+            .filter(|note| !note.text().is_marked())
+            .map(|note| note.sentence());
+        let mut stated = self.stated.clone();
+        stated
+            .sentences
+            .extend(notes.filter(|note| finding.contains(note) || caveats.contains(note)));
+        let finding = format!(
+            "{}{}\n\n{}",
+            prose(&Text::plain(finding)),
+            self.references(),
+            self.quoted_macros
+        );
         // The piece with the caveats exists even without any, so that a copy gets those of a later
         // measurement.
         let mut texts = vec![
@@ -213,10 +241,7 @@ impl<'r> Experiment<'r> {
                 "description".to_owned(),
                 paragraph(&Text::plain(self.description())),
             ),
-            (
-                "finding".to_owned(),
-                paragraph(&Text::plain(self.findings_in(Form::Full, &[]))) + &self.quoted_macros,
-            ),
+            ("finding".to_owned(), finding),
             ("caveats".to_owned(), caveats_paragraph(&caveats)),
         ];
         let mut lines: String = texts
@@ -226,12 +251,14 @@ impl<'r> Experiment<'r> {
         let mut files = Vec::new();
         for piece in &self.pieces.figures {
             let Piece { stem, float, .. } = piece;
-            let text = figure_float(&self.label(piece), &self.path(stem), float);
+            let mut figure = float.clone();
+            stated.shorten_figure(&mut figure);
+            let text = figure_float(&self.label(piece), &self.path(stem), &figure);
             texts.push((self.add_line(&mut lines, Kind::Figure, piece), text));
             files.push(GeneratedFile::plot(&format!("{directory}/{stem}"), float));
         }
         for piece in &self.pieces.tables {
-            let text = self.table(piece, &caveats);
+            let text = self.table(piece, &stated, &caveats);
             texts.push((self.add_line(&mut lines, Kind::Table, piece), text));
         }
         for (file, text) in texts {
@@ -239,9 +266,17 @@ impl<'r> Experiment<'r> {
         }
         files.push(GeneratedFile::tex(
             &self.name.subsection(),
-            &self.subsection(&lines),
+            &self.subsection(&lines, all),
         ));
         files
+    }
+
+    /// Refers to each of its floats that the author shows.
+    fn references(&self) -> String {
+        let Pieces { figures, tables } = &self.pieces;
+        let figures = figures.iter().filter(|one| !one.float.is_blank());
+        let figures = figures.map(|one| (Kind::Figure, self.label(one)));
+        references(figures.chain(tables.iter().map(|one| (Kind::Table, self.label(one)))))
     }
 
     /// Adds the line of a float to the subsection, and returns the float's file: `table-results`.
@@ -256,23 +291,28 @@ impl<'r> Experiment<'r> {
         format!("\\ExperimentPiece{{{}}}", self.path(file))
     }
 
-    fn subsection(&self, pieces: &str) -> String {
+    fn subsection(&self, pieces: &str, all: &[Experiment<'_>]) -> String {
+        let mut heading = self.heading.clone();
+        if all.iter().filter(|one| one.heading == heading).count() > 1 {
+            heading += &format!(" ({})", self.name.unique_readable());
+        }
         let discussions = self.name.discussions().into_iter();
         let discussions: String = discussions
             .map(|file| format!("\\ExperimentDiscussion{{{file}}}\n"))
             .collect();
         format!(
-            "{INSTRUCTIONS}\\input{{{GENERATED}/pieces}}\n\\ExperimentBegin{{{}}}\n\
-             \\subsubsection{{{}}}\n\\label{{sec:{}}}\n{pieces}{discussions}",
+            "{INSTRUCTIONS}{}\\ExperimentBegin{{{}}}\n\
+             \\ExperimentHeading{{{}}}\n\\label{{sec:{}}}\n{pieces}{discussions}",
+            input_commands(),
             self.name.id,
-            escape(&self.heading),
+            escape(&heading),
             self.name.subsection()
         )
     }
 
     fn description(&self) -> String {
         let mut sentences = description::design(self.context());
-        sentences.push(directories_sentence(self.context().data, None));
+        sentences.extend(self.stated.sentences.clone());
         sentences.extend(self.missing_timelines());
         sentences.join(" ")
     }
@@ -288,18 +328,14 @@ impl<'r> Experiment<'r> {
         })
     }
 
-    /// A table brings those of its caveats that are not among the `stated` ones.
-    fn table(&self, piece: &Piece<Table>, stated: &[String]) -> String {
+    /// A table brings those of its caveats that are not among the subsection's `caveats`.
+    fn table(&self, piece: &Piece<Table>, stated: &Stated, caveats: &[String]) -> String {
         let mut table = piece.float.clone();
-        let subject = table.title().to_owned();
-        // Several experiments have tables with the same title.
-        table.own_title = Some(format!(
-            "{} (experiment “{}”)",
-            table.title(),
-            self.name.readable
-        ));
+        // The title comes from the name.
+        table.own_title = Some(table.title().to_owned());
         table.name = self.label(piece);
-        table.caveats.retain(|caveat| !stated.contains(caveat));
-        caveats_paragraph(&table.caveats) + &table_float(&table, &subject)
+        table.caveats.retain(|caveat| !caveats.contains(caveat));
+        stated.shorten_table(&mut table);
+        caveats_paragraph(&table.caveats) + &table_float(table)
     }
 }

@@ -101,12 +101,12 @@ impl Suite {
         let Some(main) = answers.first_mut() else {
             return findings(context);
         };
-        // A finding that has the same answer also has its short form, and the notes on its values.
-        let is_same = |finding: &Finding| {
-            finding.anchor == main.anchor && matches!(finding.content, Content::Answer { .. })
-        };
-        match findings(context).into_iter().find(is_same) {
-            Some(finding) => *main = finding,
+        let mut own = findings(context).into_iter();
+        match own.find(|finding| finding.anchor == main.anchor && finding.setting().is_none()) {
+            // It has the same answer, and also its short form and the notes on its values.
+            Some(finding) if matches!(finding.content, Content::Answer { .. }) => *main = finding,
+            // It has the value of each configuration.
+            Some(finding) => answers.insert(0, finding),
             None => main.marks = Marks::new(context, &sweep::groups(context), &[]),
         }
         answers
