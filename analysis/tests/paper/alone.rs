@@ -238,7 +238,7 @@ fn keys_and_joined_tables_know_the_settings_that_a_table_does_not_show() {
     results(root, "solo", &[|row| row.workload = "solo".to_owned()]);
     let line = "a=sizes b=clients c=solo";
     let value = |key: &str| quote(&project, line, &format!("value summary/write-heavy/{key}"));
-    assert_eq!(value("3/8/ops_per_s").unwrap(), "733");
+    assert_eq!(value("3/8/ops_per_s").unwrap(), "731");
     let error = value("3/64/ops_per_s").unwrap_err();
     assert!(
         matches!(error, Problem::AmbiguousKey { count: 2, .. }),

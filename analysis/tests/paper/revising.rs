@@ -352,13 +352,17 @@ fn named_experiments_add_up_and_may_share_a_directory() {
 fn the_table_of_audits_counts_each_run_of_each_experiment_once() {
     let paths = ["delivery", "growth"].map(committed);
     let [first, second] = paths.each_ref().map(|path| path.display());
-    let (files, _) = Project::new().generate(&format!("one={first} two={second} again={first}"));
+    let (files, _) = Project::new().generate(&format!(
+        "one={first} two={second} again={first} more={second}"
+    ));
     let table = &files["consistency-table.tex"];
-    for (name, path) in ["the experiment", "the join"].into_iter().zip(&paths) {
+    for (name, path) in ["one", "two"].into_iter().zip(&paths) {
         let mut reader = csv::Reader::from_path(path.join("runs.csv")).unwrap();
         let rows = reader.deserialize::<BTreeMap<String, String>>().flatten();
         let runs: BTreeSet<String> = rows.map(|row| row["run_id"].clone()).collect();
-        let row = table.lines().find(|line| line.starts_with(name));
+        let row = table
+            .lines()
+            .find(|line| line.contains(&format!("{{}}{name}\\text")));
         assert!(
             row.is_some_and(|row| row.contains(&format!("/{} &", runs.len()))),
             "{table}"

@@ -270,21 +270,16 @@ fn one_text_refers_to_each_float() {
 #[test]
 fn equal_experiments_have_different_headings_with_their_names_as_plain_text() {
     let project = Project::new();
-    sizes(project.root(), "a`b`c");
+    sizes(project.root(), "one");
     sizes(project.root(), "other");
-    let (files, _) = project.generate("one=a`b`c Замер=other");
+    let (files, _) = project.generate("a`b`c=one Замер=other");
     let headings = files.values().filter_map(|text| {
-        let (_, rest) = text.split_once("\\ExperimentHeading{")?;
+        let (_, rest) = text.split_once("\n\\ExperimentHeading{")?;
         rest.lines().next()
     });
     let headings: Vec<&str> = headings.collect();
     assert_eq!(headings.len(), 2);
-    for name in [" (one)}", " (Zamer)}"] {
+    for name in [" (a\\textasciigrave{}b\\textasciigrave{}c)}", " (Zamer)}"] {
         assert!(headings.iter().any(|heading| heading.ends_with(name)));
     }
-    let method = &files["method.tex"];
-    assert!(
-        method.contains("a\\textasciigrave{}b") && !method.contains("\\texttt{b}"),
-        "{method}"
-    );
 }

@@ -4,6 +4,7 @@ use super::names;
 use crate::groups::distortion::Distortion;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
+use crate::input::run::Run;
 use crate::lists::distinct;
 use crate::report::document::{Doubt, Note, NoteKind, OutputKind, Shown, doubts};
 use crate::report::wording::context::{Context, excluded_runs_note};
@@ -22,17 +23,25 @@ pub(crate) struct Marks {
 /// The configurations and the metrics that a text quotes.
 #[derive(Default)]
 pub(crate) struct Quoted {
-    /// The name of a run of each configuration.
-    runs: Vec<String>,
+    /// A run of each configuration.
+    runs: Vec<RunId>,
     pub(crate) metrics: Vec<Metric>,
+}
+
+/// The position of a run's directory, and its id. Unlike its name, these depend on no other directory.
+type RunId = (usize, String);
+
+fn run_id(context: &Context<'_>, run: &Run) -> RunId {
+    let position = context.data.sources[run.source].position;
+    (position, run.config().run_id.clone())
 }
 
 impl Quoted {
     /// Returns the configurations. A finding on a setting compares the first two.
     pub(crate) fn groups_in<'c, 'a>(&self, context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-        let group = |name: &String| {
+        let group = |id: &RunId| {
             let mut groups = context.groups.iter();
-            groups.find(|group| group.runs.iter().any(|run| run.name == *name))
+            groups.find(|group| group.runs.iter().any(|run| run_id(context, run) == *id))
         };
         self.runs.iter().filter_map(group).collect()
     }
@@ -55,7 +64,7 @@ impl Marks {
             quoted: Quoted {
                 runs: quoted
                     .iter()
-                    .map(|group| group.runs[0].name.clone())
+                    .map(|group| run_id(context, group.runs[0]))
                     .collect(),
                 metrics: metrics.to_vec(),
             },

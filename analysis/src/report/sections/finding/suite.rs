@@ -101,8 +101,11 @@ impl Suite {
         let Some(main) = answers.first_mut() else {
             return findings(context);
         };
-        let mut own = findings(context).into_iter();
-        match own.find(|finding| finding.anchor == main.anchor && finding.setting().is_none()) {
+        let is_main = |finding: &Finding| {
+            let is_new = headlines.iter().all(|one| one.anchor != finding.anchor);
+            finding.setting().is_none() && (is_new || finding.anchor == main.anchor)
+        };
+        match findings(context).into_iter().find(is_main) {
             // It has the same answer, and also its short form and the notes on its values.
             Some(finding) if matches!(finding.content, Content::Answer { .. }) => *main = finding,
             // It has the value of each configuration.
