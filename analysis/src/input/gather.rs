@@ -119,8 +119,13 @@ fn in_commands(paths: &[PathBuf]) -> Vec<String> {
     };
     let paths: Vec<PathBuf> = paths.iter().map(resolve).collect();
     let contains_all = |parent: &&Path| paths.iter().all(|path| path.starts_with(parent));
+    let is_in_home = |path: &Path| home::shown(path).starts_with('~');
     let spell = |path: &PathBuf| {
         let parent = path.ancestors().find(contains_all).unwrap_or(path);
+        // A command hides the home directory only in an absolute path.
+        if is_in_home(path) && !is_in_home(parent) {
+            return path.display().to_string();
+        }
         let relative = path.strip_prefix(parent).expect("it is an ancestor");
         format!("./{}", relative.display())
     };
