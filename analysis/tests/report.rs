@@ -92,16 +92,20 @@ fn copy(name: &str) -> tempfile::TempDir {
 
 /// Compares the report of a committed directory and all its tables with the golden files.
 fn check_golden_report(name: &str) {
-    let copy = copy(name);
-    let report = report::write(copy.path()).unwrap();
-    let written = fs::read_to_string(copy.path().join("report.md")).unwrap();
+    create_missing_fixtures();
+    // The LaTeX files have the directory's name.
+    let dir = tempfile::tempdir().unwrap();
+    let copy = dir.path().join(name);
+    copy_results(&data(name), &copy);
+    let report = report::write(&copy).unwrap();
+    let written = fs::read_to_string(copy.join("report.md")).unwrap();
     assert_eq!(written, report.markdown);
     assert_golden(data(name).join("report.md"), &report.markdown);
     assert_golden(data(name).join("report.txt"), &report.terminal);
-    let draft = crate::default_draft(&[copy.path().to_owned()]).unwrap();
+    let draft = crate::default_draft(std::slice::from_ref(&copy)).unwrap();
     agreement::check(&draft);
-    keys::check(name, &draft, copy.path());
-    let tables = files(&copy.path().join("tables"));
+    keys::check(name, &draft, &copy);
+    let tables = files(&copy.join("tables"));
     for format in ["md", "tex", "csv"] {
         let mut text = String::new();
         for (path, table) in tables

@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use super::document::{Cell, Table};
+use super::keys::normalized;
 use super::wording::context::Context;
 use crate::groups::group::Group;
 use crate::groups::id;
@@ -33,7 +34,7 @@ impl Configuration {
             id: (group.runs[0].source, group.runs[0].name.clone()),
             is_ceiling: group.is_null_system(),
             cells: Key::all().filter_map(cell).collect(),
-            labels: aspects.chain(settings).collect(),
+            labels: (aspects.chain(settings).map(|label| normalized(&label))).collect(),
         }
     }
 

@@ -13,6 +13,7 @@
 //! | `outline/` | the list of experiments, which every output renders |
 //! | `configurations.rs`, `own.rs`, `combined/` | the report of one experiment, and that of several |
 //! | `user_table/`, `microbench/`, `imported.rs` | the reports of a user's table and of criterion's directory |
+//! | `keys/` | the keys by which write-ups and LaTeX documents quote cells |
 //! | `query_commands.rs` | `telegraft table` and `telegraft plot`, from input to output |
 //! | `paper/` | a LaTeX project with a part of the report |
 
@@ -20,6 +21,7 @@ mod combined;
 pub(crate) mod configurations;
 pub(crate) mod document;
 mod imported;
+pub(crate) mod keys;
 pub(crate) mod microbench;
 pub(crate) mod outline;
 pub(crate) mod output;
@@ -133,13 +135,13 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
     let ((own_reports, terminals), values): ((Vec<_>, Vec<_>), Vec<_>) =
         rayon::join(|| own_reports.unzip(), || values.collect());
     let (combined, values) = if own_reports.len() == 1 {
-        (None, values::file(&contexts[0], &values))
+        (None, values::file(&contexts[0], &values, &own_reports))
     } else {
         let context = Context::new(&whole);
         let summary = combined::summary(&context, &own_reports);
         let (document, values) = rayon::join(
             || combined::document(&whole, &summary, &entries, &own_reports),
-            || values::file(&context, &values),
+            || values::file(&context, &values, &own_reports),
         );
         (Some((summary, document)), values)
     };

@@ -4,10 +4,12 @@ use crate::report::configurations::Configurations;
 use crate::report::document::Document;
 use crate::report::outline::Entry;
 use crate::report::output::terminal;
+use crate::report::output::values::key_comments;
 use crate::report::sections::compose::compose;
 use crate::report::sections::finding::{self, Form, Suite};
 use crate::report::sections::summary::{Layout, Summary};
 use crate::report::wording::context::Context;
+use crate::report::wording::precedence::has_built_in_suite;
 
 /// The list of experiments has this many answers of a built-in suite. Its section has all.
 const MAX_ANSWERS: usize = 3;
@@ -19,6 +21,8 @@ pub(crate) struct OwnReport {
     /// The NAME in its files.
     pub(crate) id: String,
     pub(crate) is_search: bool,
+    /// Whether a key that fits several rows means the main configuration.
+    pub(crate) is_built_in_suite: bool,
     pub(crate) configurations: Configurations,
     pub(crate) summary: Summary,
     pub(crate) document: Document,
@@ -29,12 +33,18 @@ pub(crate) struct OwnReport {
 impl OwnReport {
     pub(crate) fn new(entry: &Entry, context: &Context<'_>) -> OwnReport {
         let summary = Summary::new(context);
+        let is_built_in_suite = has_built_in_suite(context);
+        let mut document = compose(context, &summary);
+        document.edit_tables(&|table| {
+            table.key_comments = key_comments(&entry.name.id, table, is_built_in_suite);
+        });
         OwnReport {
+            is_built_in_suite,
             name: entry.name.readable.clone(),
             is_search: context.data.has_search(),
             id: entry.name.id.clone(),
             configurations: Configurations::new(context),
-            document: compose(context, &summary),
+            document,
             findings: short_findings(entry, context, &summary),
             summary,
         }

@@ -1,7 +1,5 @@
 //! The reports in which a write-up looks its markers up.
 
-use std::iter::zip;
-
 use rayon::prelude::*;
 use telegraft_formats::results::Percentile;
 
@@ -10,7 +8,6 @@ use super::document::Document;
 use super::outline::{Entry, Outline};
 use super::own::OwnReport;
 use super::wording::context::Context;
-use super::wording::precedence::has_built_in_suite;
 use super::{Arguments, combined};
 use crate::AnalysisError;
 
@@ -45,21 +42,15 @@ impl Quotable {
     ) -> Result<Quotable, AnalysisError> {
         let Outline { whole, entries, .. } = Outline::read(arguments, percentiles)?;
         whole.check_readable()?;
-        let report_on = |entry: &Entry| {
-            let context = entry.context();
-            (
-                OwnReport::new(entry, &context),
-                has_built_in_suite(&context),
-            )
-        };
-        let (reports, are_suites): (Vec<_>, Vec<_>) = entries.par_iter().map(report_on).unzip();
+        let report_on = |entry: &Entry| OwnReport::new(entry, &entry.context());
+        let reports: Vec<OwnReport> = entries.par_iter().map(report_on).collect();
         let combined = (reports.len() > 1).then(|| {
             let summary = combined::summary(&Context::new(&whole), &reports);
             combined::document(&whole, &summary, &entries, &reports)
         });
-        let experiments = zip(reports, are_suites).map(|(own, is_built_in_suite)| Quotable {
+        let experiments = reports.into_iter().map(|own| Quotable {
             name: Some(own.id),
-            is_built_in_suite,
+            is_built_in_suite: own.is_built_in_suite,
             configurations: own.configurations,
             ..Quotable::new(own.document)
         });

@@ -87,6 +87,16 @@ pub enum Problem {
         /// The keys that fit only one of them.
         keys: Vec<String>,
     },
+    /// The table shows another number in a cell than its CSV file has.
+    #[error(
+        "`{key}` has another number in the CSV file than in the table; use the column `{column}`"
+    )]
+    OtherNumberInCsv {
+        /// The key in the marker.
+        key: String,
+        /// The column that has the table's number.
+        column: String,
+    },
     /// The results that the marker names cannot be read.
     #[error("the results in {} cannot be used: {reason}", path.display())]
     Results {

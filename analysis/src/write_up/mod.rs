@@ -10,7 +10,7 @@
 //!
 //! `ROW` consists of the row's text cells before its first number, joined with `/`; the last ones
 //! may be left out. A key that fits several rows is an error. Marks (⚠) are
-//! ignored, and `x` matches `×`.
+//! ignored, and `x` matches `×`, `-` matches `–`, and `->` matches `→`.
 //! `COLUMN` is the column's name in the table's CSV file. For example,
 //! `latency/chat/send/telegraft x3/p99_ms` is a number. A value that may be distorted is followed by †,
 //! and `telegraft report --write-up` prints the reason.
@@ -28,9 +28,7 @@ mod content;
 mod error;
 mod file;
 mod markers;
-mod marks;
 mod refresh;
-mod rows;
 mod value;
 mod warning;
 

@@ -132,8 +132,14 @@ fn tables_round_the_rates_of_replays_only_for_readers() {
         let text =
             |format| fs::read_to_string(out.join(format!("tables/{table}.{format}"))).unwrap();
         assert!(text("csv").contains("at 98.833333 ops/s"), "{table}");
+        // The comments have the keys.
+        let latex = text("tex");
+        let shown: String = latex
+            .lines()
+            .filter(|line| !line.starts_with('%'))
+            .collect();
         assert!(
-            text("tex").contains("98.8") && !text("tex").contains("98.83"),
+            shown.contains("98.8") && !shown.contains("98.83"),
             "{table}"
         );
     }

@@ -145,7 +145,7 @@ fn set_up(table: &str) -> &str {
 fn latex_words(directory: &Path) -> String {
     let mut text = String::new();
     for (path, _) in crate::files(directory) {
-        if path.extension().is_some_and(|ending| ending == "tex") {
+        if path.extension().is_some_and(|ending| ending == "tex") && !path.ends_with("values.tex") {
             text += &fs::read_to_string(path).unwrap();
         }
     }

@@ -157,6 +157,7 @@ fn paper(results: &Path) -> String {
     crate::write_default_paper(&[results.to_owned()], &out).unwrap();
     let mut files = crate::files(&out.join("generated"));
     files.retain(|(path, _)| path.extension().is_some_and(|ending| ending == "tex"));
+    files.retain(|(path, _)| !path.ends_with("values.tex"));
     files
         .iter()
         .map(|(_, bytes)| String::from_utf8_lossy(bytes))

@@ -5,6 +5,7 @@ mod conditions;
 mod exam;
 mod experiments;
 mod findings;
+mod lookup;
 mod outline;
 mod preconditions;
 mod quoting;

@@ -107,6 +107,10 @@ fn assert_same_paper(alone: &[PathBuf], together: &[PathBuf]) {
             "systems-answer.tex" => {}
             "values.tex" => text
                 .lines()
+                // The cells are those of the report, under each experiment's NAME.
+                .filter(|line| {
+                    !line.starts_with("\\TelegraftTable") && !line.starts_with("\\TelegraftRow")
+                })
                 .for_each(|line| assert!(together[name].contains(line), "{line}")),
             _ => assert_eq!(*text, together[name].replace(&prefix, ""), "{name}"),
         }

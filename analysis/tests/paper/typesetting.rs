@@ -26,7 +26,7 @@ impl Project {
         (status.success(), self.read(&format!("{name}.log")))
     }
 
-    fn compile_text(&self, preamble: &str, text: &str) -> (bool, String) {
+    pub(super) fn compile_text(&self, preamble: &str, text: &str) -> (bool, String) {
         let document = format!(
             "\\documentclass{{article}}{PACKAGES}\n{preamble}\n\\begin{{document}}\n{text}\n\\end{{document}}\n"
         );

@@ -3,7 +3,7 @@
 use super::by_experiment;
 use crate::lists::{distinct, listed};
 use crate::report::document::{
-    Cell, Column, EXPERIMENT_COLUMN, Role, Table, Text, set_up_sentence,
+    Cell, Column, EXPERIMENT_COLUMN, Role, Table, Text, qualified, set_up_sentence,
 };
 use crate::report::own::OwnReport;
 
@@ -43,6 +43,13 @@ pub(super) fn joined(tables: &[(&OwnReport, &Table)], all: &[OwnReport]) -> Tabl
         );
     }
     joined.notes = by_experiment(notes, tables.len());
+    let listing = tables
+        .iter()
+        .filter(|(_, table)| !table.key_comments.is_empty());
+    let files = listing.map(|(report, table)| qualified(&table.name, &report.id));
+    joined.key_comments = files
+        .map(|file| format!("% {file}.tex lists the keys of its rows.\n"))
+        .collect();
     let has_table = |report: &&OwnReport| tables.iter().any(|(one, _)| one.id == report.id);
     let lacking = all.iter().filter(|report| !has_table(report));
     let lacking = listed(lacking.map(|report| &report.name), "or");

@@ -49,6 +49,8 @@ pub(crate) struct Table {
     pub(crate) fixed_rate_rows: Vec<usize>,
     /// The commands that show the same values, one on each line. Only pages print them.
     pub(crate) command: String,
+    /// The comments of its LaTeX file that list its keys for `\TelegraftValue`.
+    pub(crate) key_comments: String,
 }
 
 /// A column.
@@ -113,6 +115,8 @@ pub(crate) enum Cell {
         value: Box<Cell>,
         /// The other values, each with the end of its extra column's key.
         extras: Vec<(&'static str, Cell)>,
+        /// The one of the `extras` that readers see in place of `value`.
+        shown_extra: Option<&'static str>,
     },
     /// A cell with [`MARK`] before it.
     Marked(Box<Cell>),
@@ -299,6 +303,26 @@ impl Cell {
             shown,
             value: Box::new(value),
             extras,
+            shown_extra: None,
+        }
+    }
+
+    /// Returns the values that CSV has in extra columns, with their keys, for a cell in the column `key`.
+    pub(crate) fn extra_values(&self, key: &str) -> Vec<(String, Cell)> {
+        match self {
+            Cell::Marked(cell) | Cell::Doubted(cell, _) => cell.extra_values(key),
+            Cell::System(_, Some(replicas)) if key == "system" => {
+                vec![("replicas".to_owned(), Cell::count(*replicas))]
+            }
+            Cell::System(_, Some(replicas)) => {
+                vec![(format!("{key}_replicas"), Cell::count(*replicas))]
+            }
+            Cell::Of(_, all) => vec![(format!("{key}_of"), Cell::count(*all))],
+            Cell::Phrase { extras, .. } => extras
+                .iter()
+                .map(|(ending, value)| (format!("{key}_{ending}"), value.clone()))
+                .collect(),
+            _ => Vec::new(),
         }
     }
 

@@ -12,8 +12,8 @@ const HEADER: &str = "% Written by `telegraft report --paper`, which replaces th
 
 pub(super) struct GeneratedFile {
     /// The path below `generated/`.
-    name: String,
-    content: Vec<u8>,
+    pub(super) name: String,
+    pub(super) content: Vec<u8>,
 }
 
 impl GeneratedFile {

@@ -12,6 +12,7 @@ mod conditions;
 mod experiments;
 mod floats;
 mod generated;
+mod key_comments;
 mod latency;
 mod latex;
 mod macros;
@@ -41,6 +42,7 @@ use crate::report::outline::names::Name;
 use crate::report::outline::{Entry, Outline, Part, PartReport};
 use crate::report::output::table::latex::escape::escape;
 use crate::report::output::values::{self, Values};
+use crate::report::own::OwnReport;
 use crate::report::sections::finding::Form;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary;
@@ -134,12 +136,23 @@ pub fn write_paper(
     let mut sections = questions::sections(&results, &experiments);
     let ambiguous = assign_labels(&mut sections, &experiments);
 
-    let mut macros = numbers(&all_systems, &outline, &contexts, &mut experiments);
+    let own_reports = (&outline.entries, &contexts).into_par_iter();
+    let own_reports: Vec<OwnReport> = own_reports
+        .map(|(entry, context)| OwnReport::new(entry, context))
+        .collect();
+    let mut macros = numbers(
+        &all_systems,
+        &outline,
+        &contexts,
+        &own_reports,
+        &mut experiments,
+    );
     macros += &macros::subject(results.main_system);
     macros += &macros::sections(&sections, &experiments);
     macros += &macros::hypotheses(&questions.context, &experiments);
     macros += &text_if(criterion.is_some(), macros::switch(microbench::SWITCH));
     let mut files = texts_and_plots(&results, &sections, &experiments);
+    key_comments::append(&mut files, &own_reports);
     let former = manuscript.former_experiments(&names);
     files.extend(former.iter().copied().map(subsection::placeholder));
     files.push(GeneratedFile::tex("values", &macros));
@@ -220,6 +233,7 @@ fn numbers(
     whole: &Context<'_>,
     outline: &Outline,
     contexts: &[Context<'_>],
+    own_reports: &[OwnReport],
     experiments: &mut [Experiment<'_>],
 ) -> String {
     let has_prefixes = outline.entries.len() > 1 || !experiments.is_empty();
@@ -236,7 +250,7 @@ fn numbers(
             experiment.list_macros(values);
         }
     }
-    values::file(whole, &all)
+    values::file(whole, &all, own_reports)
 }
 
 fn texts_and_plots(

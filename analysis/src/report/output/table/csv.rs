@@ -46,7 +46,7 @@ impl Table {
         let mut table = self.clone();
         for (at, column) in self.columns.iter().enumerate() {
             for (row, cells) in self.rows.iter().enumerate() {
-                for (key, value) in extra_values(&column.key, &cells[at]) {
+                for (key, value) in cells[at].extra_values(&column.key) {
                     if self.position(&key).is_some() {
                         continue;
                     }
@@ -89,22 +89,6 @@ impl Table {
 
 fn has_mark(cell: &Cell) -> bool {
     cell.is_marked() || cell.is_doubted() || matches!(cell, Cell::Sparse(_))
-}
-
-/// Returns the values of a cell in the column `key` that go into extra columns, with their keys.
-fn extra_values(key: &str, cell: &Cell) -> Vec<(String, Cell)> {
-    match cell.unmarked() {
-        Cell::System(_, Some(replicas)) if key == "system" => {
-            vec![("replicas".to_owned(), Cell::count(replicas))]
-        }
-        Cell::System(_, Some(replicas)) => vec![(format!("{key}_replicas"), Cell::count(replicas))],
-        Cell::Of(_, all) => vec![(format!("{key}_of"), Cell::count(all))],
-        Cell::Phrase { extras, .. } => extras
-            .into_iter()
-            .map(|(ending, value)| (format!("{key}_{ending}"), value))
-            .collect(),
-        _ => Vec::new(),
-    }
 }
 
 /// Returns the column's name, or two names for an interval.

@@ -28,7 +28,7 @@ pub(crate) fn files(table: &Table) -> [(String, String); 3] {
     let shown = table.for_readers();
     [
         (name("md"), shown.markdown_with_conditions()),
-        (name("tex"), shown.latex()),
+        (name("tex"), shown.latex() + &table.key_comments),
         (name("csv"), table.csv()),
     ]
 }

@@ -9,8 +9,10 @@
 //! | `names.rs` | the names of a configuration, which begin them |
 //! | `scope.rs` | the values that each macro fits |
 //! | `spelling.rs` | words and numbers as letters |
+//! | `lookup.rs`, `lookup.tex` | the cells of all tables, for `\TelegraftValue` |
 //! | `preamble.tex` | the commands for the mark and for the errors |
 
+mod lookup;
 mod names;
 mod quantities;
 mod scope;
@@ -19,6 +21,7 @@ mod spelling;
 use std::collections::HashSet;
 use std::fmt::Write as _;
 
+pub(crate) use lookup::key_comments;
 use names::Varying;
 use quantities::Block;
 use scope::{Scope, ValueId};
@@ -28,6 +31,7 @@ use telegraft_formats::results::RunLine;
 use crate::lists::text_if;
 use crate::report::document::Cell;
 use crate::report::document::text::one_line;
+use crate::report::own::OwnReport;
 use crate::report::sections::finding::Finding;
 use crate::report::wording::context::Context;
 
@@ -85,7 +89,11 @@ impl<'a> Values<'a> {
 }
 
 /// Returns the content of `values.tex`; empty if there are no numbers. `whole` has all results.
-pub(crate) fn file(whole: &Context<'_>, experiments: &[Values<'_>]) -> String {
+pub(crate) fn file(
+    whole: &Context<'_>,
+    experiments: &[Values<'_>],
+    reports: &[OwnReport],
+) -> String {
     let mut writer = Writer::default();
     // For each block of all experiments, the prefixed macro of each of its values.
     let mut prefixed: Vec<Vec<Option<String>>> = Vec::new();
@@ -118,7 +126,14 @@ pub(crate) fn file(whole: &Context<'_>, experiments: &[Values<'_>]) -> String {
     );
     text_if(
         !writer.definitions.is_empty() || !writer.errors.is_empty(),
-        [PREAMBLE, &writer.definitions, &errors, &writer.errors].concat(),
+        [
+            PREAMBLE,
+            &writer.definitions,
+            &errors,
+            &writer.errors,
+            &lookup::definitions(reports),
+        ]
+        .concat(),
     )
 }
 

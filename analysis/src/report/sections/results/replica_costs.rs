@@ -186,6 +186,10 @@ fn baseline_cell(group: &Group<'_>) -> Option<Cell> {
         let rate = group.ok_per_s(main_op(group))?;
         (format!("{} ops/s", sig3(rate)), "ops_per_s", rate)
     };
-    let baseline = vec![(key, Cell::number(Some(value)))];
-    Some(Cell::phrase(shown, Cell::count(0), baseline))
+    Some(Cell::Phrase {
+        shown,
+        value: Box::new(Cell::count(0)),
+        extras: vec![(key, Cell::number(Some(value)))],
+        shown_extra: Some(key),
+    })
 }

@@ -1,32 +1,47 @@
 //! Finds the rows of a table that a key fits.
 
+use crate::lists::distinct;
 use crate::report::document::{Cell, ColumnKind, Table};
 
+/// The signs in keys that are hard to type, each with what stands for it.
+pub(crate) const IN_ASCII: [(char, &str); 6] = [
+    ('×', "x"),
+    ('–', "-"),
+    ('−', "-"),
+    ('→', "->"),
+    ('“', "\""),
+    ('”', "\""),
+];
+
 /// The keys of a table's rows.
-pub(super) struct RowKeys {
+pub(crate) struct RowKeys {
     /// They have no checksums, so errors list these.
-    pub(super) keys: Vec<String>,
-    /// As the table's CSV file has them.
-    stored_keys: Vec<String>,
+    pub(crate) keys: Vec<String>,
+    /// Each key in ASCII: without its checksums, and as the table's CSV file has it.
+    in_ascii: Vec<Vec<String>>,
     /// The rows of the main configurations, if the table is that of a built-in suite.
     main_rows: Option<Vec<usize>>,
 }
 
 impl RowKeys {
-    pub(super) fn new(table: &Table, is_built_in_suite: bool) -> Self {
+    pub(crate) fn new(table: &Table, is_built_in_suite: bool) -> Self {
         let stored_keys: Vec<String> = table.rows.iter().map(|row| row_key(table, row)).collect();
+        let keys: Vec<String> = stored_keys
+            .iter()
+            .map(|key| without_checksums(key))
+            .collect();
+        let both = keys.iter().zip(&stored_keys);
         RowKeys {
-            keys: stored_keys
-                .iter()
-                .map(|key| without_checksums(key))
+            in_ascii: both
+                .map(|(key, stored)| distinct([normalized(key), normalized(stored)]))
                 .collect(),
-            stored_keys,
+            keys,
             main_rows: is_built_in_suite.then(|| table.preferred_rows.clone()),
         }
     }
 
     /// Returns the indexes of the rows that fit `wanted` by the strictest rule that any row meets.
-    pub(super) fn find(&self, wanted: &str) -> Vec<usize> {
+    pub(crate) fn find(&self, wanted: &str) -> Vec<usize> {
         let wanted = &normalized(wanted);
         let mut found = self.matching(wanted, begins_with);
         if found.is_empty() {
@@ -48,19 +63,42 @@ impl RowKeys {
     }
 
     fn matching(&self, wanted: &str, matches: impl Fn(&str, &str) -> bool) -> Vec<usize> {
-        let fits = |key: &str| matches(&normalized(key), wanted);
         (0..self.keys.len())
-            .filter(|at| fits(&self.keys[*at]) || fits(&self.stored_keys[*at]))
+            .filter(|at| self.in_ascii[*at].iter().any(|key| matches(key, wanted)))
             .collect()
     }
 
     /// Returns the fewest cells that fit only this row; `None` if another row has the same key.
-    pub(super) fn shortest(&self, index: usize) -> Option<&str> {
-        let key = &self.keys[index];
-        let ends = key.match_indices('/').map(|(end, _)| end);
-        let mut beginnings = ends.chain([key.len()]).map(|end| &key[..end]);
-        beginnings.find(|beginning| self.find(beginning) == [index])
+    pub(crate) fn shortest(&self, index: usize) -> Option<&str> {
+        beginnings(&self.keys[index]).find(|beginning| self.find(beginning) == [index])
     }
+
+    /// Returns keys in ASCII that fit only this row: the whole key and its beginnings, also with none or
+    /// only one of the settings that follow the first part of a cell.
+    pub(crate) fn spellings(&self, index: usize) -> Vec<String> {
+        let mut wholes = self.in_ascii[index].clone();
+        let cells: Vec<Vec<&str>> = (self.in_ascii[index][0].split('/'))
+            .map(|cell| cell.split(", ").collect())
+            .collect();
+        for kept in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
+            let shortened = cells.iter().map(|parts| match parts.get(kept) {
+                Some(setting) if kept > 0 => format!("{}, {setting}", parts[0]),
+                _ => parts[0].to_owned(),
+            });
+            wholes.push(shortened.collect::<Vec<_>>().join("/"));
+        }
+        let candidates = distinct(wholes.iter().flat_map(|whole| beginnings(whole)));
+        let unique = candidates
+            .into_iter()
+            .filter(|key| self.find(key) == [index]);
+        unique.map(str::to_owned).collect()
+    }
+}
+
+/// Returns the first cell of a key, the first two, and so on.
+fn beginnings(key: &str) -> impl Iterator<Item = &str> {
+    let ends = key.match_indices('/').map(|(end, _)| end);
+    ends.chain([key.len()]).map(|end| &key[..end])
 }
 
 /// Whether a row's key begins with the wanted cells.
@@ -102,7 +140,14 @@ fn without_checksums(key: &str) -> String {
     }
 }
 
-/// Returns `key` with `x` instead of `×`, which is hard to type.
-pub(super) fn normalized(key: &str) -> String {
-    key.trim().replace('×', "x")
+/// Returns `key` as it can be typed.
+pub(crate) fn normalized(key: &str) -> String {
+    let mut typed = String::with_capacity(key.len());
+    for c in key.trim().chars() {
+        match IN_ASCII.iter().find(|(sign, _)| *sign == c) {
+            Some((_, ascii)) => typed.push_str(ascii),
+            None => typed.push(c),
+        }
+    }
+    typed
 }

@@ -1,0 +1,100 @@
+//! Resolves the keys `TABLE/ROW/COLUMN`, by which a write-up and a LaTeX document quote a cell.
+//!
+//! ⚠ A key that fits several values is an error. So no key changes its meaning if experiments are
+//! added or reordered.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `rows.rs` | the rows of one table that a key fits, and the keys of a row |
+//! | `columns.rs` | the columns that a key can name, and their cells |
+//! | `marks.rs` | why a quoted cell has a mark |
+
+mod columns;
+mod marks;
+mod rows;
+
+pub(crate) use columns::{KeyedColumn, Quote};
+pub(crate) use rows::{IN_ASCII, RowKeys, normalized};
+
+use super::configurations::Configurations;
+use super::document::Table;
+
+/// A table of one experiment, with its keys.
+pub(crate) struct KeyedTable<'r> {
+    /// The NAME of the experiment. A table that joins several has none.
+    pub(crate) experiment: Option<&'r str>,
+    pub(crate) table: &'r Table,
+    pub(crate) rows: RowKeys,
+    pub(crate) columns: Vec<KeyedColumn>,
+    configurations: &'r Configurations,
+}
+
+/// The rows of one table that a key fits. There is at least one.
+pub(crate) struct Fit<'k> {
+    pub(crate) keyed: &'k KeyedTable<'k>,
+    pub(crate) rows: Vec<usize>,
+}
+
+/// Returns the rows that a key fits in each of the experiments' `tables` of one name, also by settings
+/// that a table does not show.
+pub(crate) fn fits<'k>(
+    tables: &'k [KeyedTable<'k>],
+    row_key: &'k str,
+) -> impl Iterator<Item = Fit<'k>> {
+    let named: Vec<Option<Fit<'k>>> = tables.iter().map(|keyed| keyed.fit(row_key)).collect();
+    let model = named.iter().flatten().next().map(|fit| fit.keyed.table);
+    let all = tables.iter().zip(named);
+    all.filter_map(move |(keyed, fit)| fit.or_else(|| keyed.fit_by_settings(row_key, model?)))
+}
+
+impl<'r> KeyedTable<'r> {
+    /// In a built-in suite, a key that fits several rows means the main configuration.
+    pub(crate) fn new(
+        experiment: Option<&'r str>,
+        table: &'r Table,
+        is_built_in_suite: bool,
+        configurations: &'r Configurations,
+    ) -> Self {
+        KeyedTable {
+            experiment,
+            table,
+            rows: RowKeys::new(table, is_built_in_suite),
+            columns: KeyedColumn::all(table),
+            configurations,
+        }
+    }
+
+    /// Returns the rows that a key fits by what the table shows.
+    pub(crate) fn fit(&self, row_key: &str) -> Option<Fit<'_>> {
+        self.with_rows(self.rows.find(row_key))
+    }
+
+    /// Returns the rows that ran with the settings which a key names in another experiment's table, the `model`.
+    fn fit_by_settings(&self, row_key: &str, model: &Table) -> Option<Fit<'_>> {
+        let KeyedTable {
+            table,
+            configurations,
+            ..
+        } = self;
+        let has_setting = |row: usize, column: &str, wanted: &str| {
+            let cell = match table.position(column) {
+                Some(at) => table.rows[row][at].unmarked(),
+                None => configurations.cell(table, row, column),
+            };
+            let shown = normalized(&cell.shown());
+            normalized(wanted).split(", ").all(|wanted| {
+                shown.split(", ").any(|part| part == wanted)
+                    || configurations.has_label(table, row, wanted)
+            })
+        };
+        let fits = |row: &usize| {
+            let mut named = model.columns.iter().zip(row_key.split('/'));
+            named.all(|(column, wanted)| has_setting(*row, &column.key, wanted))
+        };
+        self.with_rows((0..table.rows.len()).filter(fits).collect())
+    }
+
+    fn with_rows(&self, rows: Vec<usize>) -> Option<Fit<'_>> {
+        (!rows.is_empty()).then_some(Fit { keyed: self, rows })
+    }
+}

@@ -1,0 +1,138 @@
+//! Writes the cells of all tables for `\TelegraftValue`, and the comments that list a table's keys.
+//!
+//! TeX resolves nothing. Each row gets the spellings of its key that the resolver of write-ups leads to
+//! this row alone, and `lookup.tex` looks them up.
+
+use std::fmt::Write as _;
+
+use rayon::prelude::*;
+
+use crate::lists::{distinct, grouped_by, text_if};
+use crate::report::document::Table;
+use crate::report::keys::{self, IN_ASCII, KeyedColumn, KeyedTable, Quote, RowKeys};
+use crate::report::own::OwnReport;
+
+const COMMANDS: &str = include_str!("lookup.tex");
+
+/// Returns the part of `values.tex` that defines `\TelegraftValue`.
+pub(super) fn definitions(reports: &[OwnReport]) -> String {
+    let mut tables = Vec::new();
+    for report in reports {
+        let own = report.document.tables().into_iter();
+        tables.extend(
+            own.filter(|table| is_covered(table))
+                .map(|table| (report, table)),
+        );
+    }
+    // The order of the directories must not change the file.
+    tables.sort_by_key(|(report, table)| (&table.name, &report.id));
+    let by_name = grouped_by(tables, |(_, table)| table.name.clone());
+    let cells = by_name.par_iter().map(|same_name| {
+        let keyed = same_name.iter().map(|(report, table)| {
+            let name = Some(&*report.id);
+            KeyedTable::new(
+                name,
+                table,
+                report.is_built_in_suite,
+                &report.configurations,
+            )
+        });
+        let keyed: Vec<KeyedTable<'_>> = keyed.collect();
+        keyed
+            .iter()
+            .map(|one| table(one, &keyed))
+            .collect::<String>()
+    });
+    let replacement = |(sign, ascii): (char, &str)| {
+        format!("  \\str_replace_all:Nnn \\l__telegraft_key_str {{ {sign} }} {{ {ascii} }}\n")
+    };
+    COMMANDS.replace("REPLACEMENTS", &IN_ASCII.map(replacement).concat())
+        + &cells.collect::<String>()
+}
+
+/// A table with a row for each run would make the file large, and its rows change with each measurement.
+fn is_covered(table: &Table) -> bool {
+    table
+        .columns
+        .first()
+        .is_some_and(|column| column.key != "run")
+}
+
+/// Defines the cells of a table. `same_name` also has the other experiments' tables of its name.
+fn table(keyed: &KeyedTable<'_>, same_name: &[KeyedTable<'_>]) -> String {
+    let columns: Vec<(String, &KeyedColumn)> = (keyed.columns.iter())
+        .filter_map(|column| Some((typed(&column.key)?, column)))
+        .collect();
+    let mut text = format!(
+        "\n\\TelegraftTable{{{}}}{{{}}}{{{}}}\n",
+        keyed.experiment.unwrap_or_default(),
+        keyed.table.name,
+        braced(columns.iter().map(|(key, _)| key.clone()))
+    );
+    for row in 0..keyed.table.rows.len() {
+        let needs_name =
+            |key: &String| same_name.len() > 1 && keys::fits(same_name, key).nth(1).is_some();
+        let (with_name, without_name): (Vec<String>, Vec<String>) =
+            keyed.rows.spellings(row).into_iter().partition(needs_name);
+        let [without_name, with_name] =
+            [without_name, with_name].map(|keys| braced(keys.iter().filter_map(|key| typed(key))));
+        let quotes = columns
+            .iter()
+            .map(|(_, column)| column.quote(keyed.table, row));
+        let cells = braced(quotes.map(latex));
+        let _ = writeln!(
+            text,
+            "\\TelegraftRow{{{without_name}}}{{{with_name}}}{{{cells}}}"
+        );
+    }
+    text
+}
+
+fn latex(quote: Quote) -> String {
+    match quote {
+        Quote::Value { cell, reasons } => {
+            cell.latex() + &text_if(!reasons.is_empty(), "\\TelegraftMark")
+        }
+        Quote::Elsewhere(column) => format!("\\TelegraftElsewhere{{{column}}}"),
+    }
+}
+
+fn braced(items: impl Iterator<Item = String>) -> String {
+    items
+        .flat_map(|item| ["{".to_owned(), item, "}".to_owned()])
+        .collect()
+}
+
+/// Returns a part of a key as an author types it; `None` if TeX would read other characters.
+fn typed(key: &str) -> Option<String> {
+    let is_changed = key.contains(|c: char| c == '\\' || c.is_control())
+        || ["^^", "  ", " /", "/ "]
+            .iter()
+            .any(|text| key.contains(text));
+    let escaped = key.chars().map(|c| match c {
+        '%' | '#' | '{' | '}' => format!("\\{c}"),
+        _ => c.to_string(),
+    });
+    (!is_changed).then(|| escaped.collect())
+}
+
+/// Returns LaTeX comments with the keys of a table of the `experiment`.
+pub(crate) fn key_comments(experiment: &str, table: &Table, is_built_in_suite: bool) -> String {
+    if !is_covered(table) {
+        return String::new();
+    }
+    let keys = RowKeys::new(table, is_built_in_suite);
+    let columns = KeyedColumn::all(table);
+    let columns = columns.iter().filter_map(|column| typed(&column.key));
+    let rows =
+        (0..table.rows.len()).filter_map(|row| typed(&keys::normalized(keys.shortest(row)?)));
+    let rows = distinct(rows)
+        .into_iter()
+        .map(|row| format!("% ROW: {row}\n"));
+    format!(
+        "% With values.tex, \\TelegraftValue[{experiment}]{{{}/ROW/COLUMN}} gives a cell.\n% COLUMN: {}\n{}",
+        table.name,
+        columns.collect::<Vec<_>>().join(", "),
+        rows.collect::<String>()
+    )
+}
