@@ -53,6 +53,7 @@ pub mod env;
 pub mod http;
 pub mod log;
 pub mod node;
+mod shell;
 pub mod stderr;
 pub mod testbed;
 pub mod tls;

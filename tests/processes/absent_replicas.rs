@@ -2,6 +2,8 @@
 
 mod by_hand;
 mod first_start;
+mod full_disks;
+mod newest_log;
 mod restores;
 
 use std::fs::{self, File};
@@ -84,11 +86,7 @@ impl Stored {
 
     /// Copies the directory of a stopped replica.
     fn back_up(&self, id: u64) {
-        let copied = Command::new("cp")
-            .arg("-a")
-            .args([&self.replica_dir(id), &self.dir.path().join("backup")])
-            .status();
-        assert!(copied.expect("it is in coreutils").success());
+        copy_directory(&self.replica_dir(id), &self.dir.path().join("backup"));
     }
 
     /// Restores the backup of replica `id` as the manual says. Returns the replicas that it has
@@ -227,6 +225,11 @@ impl Stored {
 fn urls(launched: &Launched) -> Vec<String> {
     let replicas = launched.replicas.iter();
     replicas.map(|replica| replica.url.clone()).collect()
+}
+
+fn copy_directory(from: &Path, to: &Path) {
+    let copied = Command::new("cp").arg("-a").args([from, to]).status();
+    assert!(copied.expect("it is in coreutils").success());
 }
 
 fn log_has(replica_dir: &Path, text: &str) -> bool {

@@ -62,13 +62,7 @@ impl Disk for FsDisk {
     }
 
     fn create(&self, path: &Path) -> io::Result<Box<dyn DiskFile>> {
-        let file = OpenOptions::new()
-            .read(true)
-            .write(true)
-            .create_new(true)
-            .mode(FILE_MODE)
-            .open(path)?;
-        Ok(Box::new(FsFile(file)))
+        Ok(Box::new(FsFile(create_file(path)?)))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -119,6 +113,16 @@ impl Disk for FsDisk {
     }
 }
 
+/// Creates a file that only its owner may use. Fails if it exists.
+pub(super) fn create_file(path: &Path) -> io::Result<File> {
+    OpenOptions::new()
+        .read(true)
+        .write(true)
+        .create_new(true)
+        .mode(FILE_MODE)
+        .open(path)
+}
+
 /// The bytes that root can allocate. Root may use the reserved blocks, which `free` includes and
 /// `available` does not. But `free` also includes the blocks that ext4 keeps for its metadata.
 fn free_for_root(total: u64, free: u64, available: u64) -> u64 {
@@ -128,7 +132,7 @@ fn free_for_root(total: u64, free: u64, available: u64) -> u64 {
 
 /// An open file of the operating system.
 #[derive(Debug)]
-struct FsFile(File);
+pub(super) struct FsFile(pub(super) File);
 
 impl DiskFile for FsFile {
     fn len(&self) -> io::Result<u64> {

@@ -6,6 +6,8 @@ mod disk;
 mod fs_disk;
 mod guarded;
 mod observer;
+mod owned_disk;
+mod read_only_disk;
 mod spawner;
 mod transport;
 
@@ -20,6 +22,8 @@ pub use fs_disk::FsDisk;
 pub use guarded::DescriptorPermit;
 pub(crate) use guarded::guarded;
 pub use observer::{Observer, Queues};
+pub(crate) use owned_disk::OwnedDisk;
+pub(crate) use read_only_disk::ReadOnlyDisk;
 pub(crate) use spawner::blocking;
 pub use spawner::{BlockingActor, BlockingWork, Spawner, ThreadSpawner};
 pub use transport::{

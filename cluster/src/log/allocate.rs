@@ -10,7 +10,7 @@ use super::files::remove_if_there;
 use crate::env::{Disk, DiskFile};
 
 /// The file that becomes the next segment.
-const SPARE: &str = "next.tmp";
+pub(super) const SPARE: &str = "next.tmp";
 
 /// A file of zeros, or `None` if the disk is full.
 type Prepared = Result<Option<Box<dyn DiskFile>>, LogError>;

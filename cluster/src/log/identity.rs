@@ -10,6 +10,7 @@ use rand::{RngExt, SeedableRng};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::allocate::SPARE;
 use super::files;
 use super::known_peers;
 use super::lease_note::LeaseNote;
@@ -303,6 +304,11 @@ pub(crate) fn has_log(disk: &dyn Disk, dir: &Path) -> Result<bool, IdentityError
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
         Err(error) => Err(IdentityError::io("list", &log)(error)),
     }
+}
+
+/// Whether a new replica may create a file or a directory with this name before it has a log.
+pub(crate) fn precedes_log(name: &str) -> bool {
+    [LOCK, IDENTITY, LOG, SPARE].contains(&name) || name.strip_suffix(".tmp") == Some(IDENTITY)
 }
 
 /// Returns 128 random bits in hexadecimal.

@@ -83,12 +83,12 @@ pub use check::Check;
 pub(crate) use checkpoint::CheckpointFile;
 pub use checkpoint::{Checkpoint, CheckpointError, NewCheckpoint};
 pub use identity::{DirectoryLock, Identity, IdentityError};
-pub(crate) use identity::{descends_from, has_log, have_same_origin};
+pub(crate) use identity::{descends_from, has_log, have_same_origin, precedes_log};
 pub use index::Beginning;
 pub use known_peers::KnownPeers;
 pub(crate) use lease_note::LeaseNote;
 pub(crate) use missing_segment::MissingSegment;
-pub(crate) use notices::{Lost, Notice, StaleCopy};
+pub(crate) use notices::{LastCopy, Lost, Notice, StaleCopy};
 pub use reader::LogReader;
 pub use writer::{Log, Written};
 

@@ -54,3 +54,14 @@ pub(crate) struct Lost {
 impl Notice for Lost {
     const FILE: &str = "lost.json";
 }
+
+/// A leader has another entry in the place of one that is committed here. The replica must not start, because it would have
+/// forgotten the commit, and the leader would overwrite the entry.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct LastCopy {
+    pub(crate) index: LogIndex,
+}
+
+impl Notice for LastCopy {
+    const FILE: &str = "last-copy.json";
+}

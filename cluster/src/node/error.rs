@@ -7,8 +7,9 @@ use std::path::PathBuf;
 use tokio::task::JoinError;
 
 use super::settings::MIN_SEGMENT_BYTES;
-use crate::log::{IdentityError, LogError};
+use crate::log::{IdentityError, LastCopy, LogError, Notice};
 use crate::raft::{LogIndex, NodeId};
+use crate::shell::quote;
 
 /// What to do with a replica that has never had a leader, and whose `--peers` has changed.
 pub(super) const FIRST_PEERS_ADVICE: &str = "This replica's first --peers differed from the present one, \
@@ -88,6 +89,22 @@ pub enum NodeError {
         notice: PathBuf,
         /// What happened, and what to do.
         reason: String,
+    },
+    /// A leader has lacked an entry that is committed here, and would overwrite it after a start.
+    #[error(
+        "the replica in {directory} does not start, because it may have the last copy of acknowledged messages: its entry \
+         {index} is committed, and its leader had another one. Most replicas may have lost data, or were restored from \
+         backups.\nTo keep these messages, stop all replicas, and recover from this one. ⚠ Messages that only the others \
+         have are lost. Run:\n  telegraft recover --data-dir {} --yes\nTo follow the other replicas instead, back up this \
+         directory, because they overwrite its messages. Then run:\n  rm {}",
+        quote(directory),
+        quote(&directory.join(LastCopy::FILE))
+    )]
+    LastCopy {
+        /// The data directory.
+        directory: PathBuf,
+        /// The committed entry.
+        index: LogIndex,
     },
     /// The options name none of the members of the data directory.
     #[error(

@@ -76,5 +76,7 @@ pub use settings::{
     DEFAULT_SEGMENT_BYTES, ELECTION_TIMEOUT, Limits, MIN_SEGMENT_BYTES, Mailbox, Retention,
     Settings,
 };
+pub(crate) use shared::health::DiskTrouble;
 pub use start::{Running, start};
+pub(crate) use storage::directory::refuse_if_last_copy;
 pub use storage::survivor::Survivor;

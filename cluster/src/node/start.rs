@@ -11,7 +11,7 @@ use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinHandle;
 
 use super::applier::{self, Applier};
-use super::consensus::{self, Admission, Consensus, LeaseNotes};
+use super::consensus::{self, Consensus};
 use super::error::NodeError;
 use super::handle::{Inner, Node};
 use super::mailboxes::applier::{
@@ -33,7 +33,7 @@ use super::shared::metrics::LastingCounters;
 use super::shared::state::{Applied, Roster, View};
 use super::storage::checker;
 use super::storage::checkpoints::Checkpoints;
-use super::storage::directory::{Opened, open};
+use super::storage::directory::{Opened, Purpose, open};
 use super::storage::drops::Drops;
 use super::storage::writer::LogWriter;
 use crate::chat::{Chat, Image};
@@ -206,7 +206,7 @@ async fn open_directory(env: &Env, settings: &Settings, seed: u64) -> Result<Ope
             if let Some(missing) = MissingSegment::find(env.disk.as_ref(), &settings.data_dir) {
                 tracing::warn!("{missing}");
             }
-            open(&env, &settings, seed)
+            open(&env, &settings, seed, Purpose::Run)
         }
     };
     blocking(env.spawner.as_ref(), opening)
@@ -376,8 +376,7 @@ impl Parts {
             self.core,
             self.mailbox,
             reader,
-            Admission::new(&settings.limits, settings.bounds),
-            LeaseNotes::new(local.data_dir.clone(), settings.timing.promise_for_lease()),
+            settings,
             consensus::Channels {
                 peers: self.peers,
                 writer: self.writer_tx,

@@ -18,6 +18,12 @@ pub(super) enum NotReady {
     /// The replica's state differs from the leader's.
     #[error("the state differs from the leader's from index {0}")]
     Diverged(LogIndex),
+    /// The leader lacks an entry that is committed here.
+    #[error(
+        "its committed log differs from the leader's from index {0}, so it may have the last copy of acknowledged \
+         messages: to keep them, stop all replicas, and run `telegraft recover` on its data directory"
+    )]
+    LastCopy(LogIndex),
     /// The replica is about to stop.
     #[error("stopping")]
     Stopping,
@@ -126,7 +132,11 @@ impl Node {
         let context = &self.0.context;
         let shared = &context.shared;
         if let Some(index) = shared.diverged() {
-            return Err(NotReady::Diverged(index));
+            return Err(if shared.has_last_copy.load(Ordering::Relaxed) {
+                NotReady::LastCopy(index)
+            } else {
+                NotReady::Diverged(index)
+            });
         }
         if shared.awaits_refill.load(Ordering::Relaxed) {
             return Err(NotReady::OlderCopy);

@@ -96,6 +96,15 @@ impl Cluster {
     }
 
     async fn boot_with(&mut self, id: NodeId, bootstrap: bool, adjust: impl FnOnce(&mut Settings)) {
+        self.try_boot_with(id, bootstrap, adjust).await.unwrap();
+    }
+
+    async fn try_boot_with(
+        &mut self,
+        id: NodeId,
+        bootstrap: bool,
+        adjust: impl FnOnce(&mut Settings),
+    ) -> Result<(), node::NodeError> {
         let seed = self.seed.wrapping_mul(1_000_003).wrapping_add(id);
         let usual = (Duration::from_micros(100), Duration::from_millis(5));
         let latency = self
@@ -123,10 +132,9 @@ impl Cluster {
         };
         adjust(&mut settings);
         let listener = self.network.listen(id, &format!("node{id}:1"));
-        let running = node::start(env, settings, Box::new(listener))
-            .await
-            .unwrap();
+        let running = node::start(env, settings, Box::new(listener)).await?;
         self.nodes.insert(id, (running.node, process));
+        Ok(())
     }
 
     /// Ends a node and cuts its power. Data that was not synced may be lost.

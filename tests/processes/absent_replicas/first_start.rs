@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use super::stop;
 use crate::harness::{BINARY, base_port, options, slot, until};
 use crate::launched::Launched;
-use crate::runs::{Running, file, install, path_in};
+use crate::runs::{Running, file, install, path_in, run};
 
 /// The options of the command, with a binary that first runs a shell `script`. That has the replica's id in `$3`.
 fn with_script(dir: &Path, script: &str) -> LocalOptions {
@@ -78,6 +78,51 @@ async fn a_killed_first_start_continues_with_the_id_of_its_one_directory() {
         let found = cluster_in(&killed.join(format!("node-{id}"))).expect("it is readable");
         assert_eq!(found.as_ref(), Some(&cluster_id));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_first_start_that_was_killed_before_any_log_begins_afresh_unless_other_files_have_appeared()
+ {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let (data_dir, killed) = (dir.path().join("data"), dir.path().join("killed"));
+    let hanging = with_script(dir.path(), "exec sleep 600");
+    let kill = async {
+        let has_spawned = async || data_dir.join("node-3.log").exists().then_some(());
+        until("all replicas are spawned", has_spawned).await;
+        let second = LocalCluster::start(hanging.clone()).await;
+        let error = second.expect_err("the first start runs").to_string();
+        assert!(error.contains("another cluster is starting"), "{error}");
+        fs::rename(&data_dir, &killed).expect("it exists");
+    };
+    tokio::select! {
+        started = LocalCluster::start(hanging.clone()) => panic!("no replica runs: {started:?}"),
+        () = kill => {}
+    }
+    fs::create_dir_all(killed.join("node-1/log")).expect("it is created");
+    fs::write(killed.join("node-1/identity.json.tmp"), "{").expect("it is writable");
+    let arguments = ["cluster", "--data-dir", &path_in(dir.path(), "killed")];
+    for misplaced in [
+        "node-1.bak",
+        "node-1/backup",
+        "node-1/log/0000000001.log.gz",
+    ] {
+        fs::write(killed.join(misplaced), "messages").expect("it is writable");
+        run(&arguments)
+            .await
+            .exits_with(1)
+            .says(&["It holds: cluster.json"]);
+        fs::remove_file(killed.join(misplaced)).expect("it is kept");
+    }
+    stop(Launched::start(&arguments[1..]).await).await;
+
+    for id in 1..=3 {
+        fs::remove_dir_all(killed.join(format!("node-{id}"))).expect("it exists");
+    }
+    run(&arguments)
+        .await
+        .exits_with(1)
+        .says(&["It holds: cluster.json"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

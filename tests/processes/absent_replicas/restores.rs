@@ -9,9 +9,9 @@ use std::time::SystemTime;
 
 use telegraft_cluster::node::cluster_in;
 
-use super::{Stored, log_has, stop};
+use super::{Stored, stop};
 use crate::damage::find;
-use crate::harness::{BINARY, until};
+use crate::harness::BINARY;
 use crate::launched::Launched;
 use crate::runs::{Ended, Running, run};
 
@@ -30,7 +30,7 @@ impl Stored {
         fs::remove_file(self.dir.path().join("data/cluster.json")).expect("it exists");
     }
 
-    async fn send(&mut self, text: &str) {
+    pub(super) async fn send(&mut self, text: &str) {
         let key = self.chat.session().await.next_key();
         self.sent.push(self.chat.send(&key, text).await);
     }
@@ -47,7 +47,7 @@ impl Stored {
     }
 
     /// Checks that two starts are refused with the same words, and change nothing.
-    async fn refuses_twice(&self) -> Ended {
+    pub(super) async fn refuses_twice(&self) -> Ended {
         let before = modification_times(self.dir.path());
         let first = self.refuses_to_start().await;
         assert_eq!(self.refuses_to_start().await.stderr, first.stderr);
@@ -68,7 +68,7 @@ fn modification_times(path: &Path) -> BTreeMap<PathBuf, SystemTime> {
 }
 
 /// Runs the commands below the line of the refusal that has these `words`, in a shell.
-async fn follow(refused: &Ended, words: &str) {
+pub(super) async fn follow(refused: &Ended, words: &str) {
     let lines = refused.stderr.lines();
     let lines = lines.skip_while(|line| !line.contains(words)).skip(1);
     let commands: Vec<&str> = lines.take_while(|line| line.starts_with("  ")).collect();
@@ -227,30 +227,6 @@ async fn founders_that_have_bootstrapped_again_are_refused_beside_an_original_di
     let refused = stored.refuses_twice().await.says(&["separate clusters"]);
     follow(&refused, "recover from node-3").await;
     stored.serves_twice(&[3]).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn the_newest_log_wins_against_a_majority_of_older_copies() {
-    let mut stored = Stored::stopped().await;
-    for id in [1, 2] {
-        stored.back_up(id);
-        let copy = stored.dir.path().join(format!("old-{id}"));
-        fs::rename(stored.dir.path().join("backup"), copy).expect("it exists");
-    }
-    let launched = stored.serves_with(&[1, 2, 3]).await;
-    stored.send("after the copies").await;
-    until("replica 3 has stored the message", async || {
-        log_has(&stored.replica_dir(3), "after the copies").then_some(())
-    })
-    .await;
-    stop(launched).await;
-    stored.put_back(&[1, 2]);
-    // The delay gives the copies the time to elect one of themselves, if both run.
-    let started = stored.start_with_slow_replica("sleep 3").await;
-    let cluster = started.expect("it starts");
-    stored.chat.holds_exactly(&stored.sent).await;
-    cluster.stop().await.expect("it stops");
-    stop(stored.serves_with(&[1, 2, 3]).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

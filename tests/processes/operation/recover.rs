@@ -1,10 +1,16 @@
 //! Tests `telegraft recover`.
 
 use std::fs;
+use std::os::unix::fs::{MetadataExt, chown};
 use std::path::Path;
+use std::process::Command;
+
+use telegraft_test_support::skip;
 
 use super::replica::{SHORT_SEGMENTS, leader};
 use super::site::Site;
+use crate::harness::BINARY;
+use crate::runs::Running;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_whose_log_is_behind_its_received_checkpoint_is_refused() {
@@ -78,6 +84,43 @@ async fn without_yes_no_file_changes() {
     fs::create_dir(&only.data_dir).expect("it is made");
     only.recover(&[]).await.exits_with(1);
     only.has_files(&[].into());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_on_a_read_only_file_system_is_checked() {
+    let can_mount = Command::new("unshare").args(["-rm", "true"]).output();
+    if !can_mount.is_ok_and(|output| output.status.success()) {
+        return skip("a read-only mount needs unshare and user namespaces");
+    }
+    let site = Site::new().await;
+    let ([mut only], mut room) = site.cluster(&[SHORT_SEGMENTS]).await;
+    room.send_long(&only, 5).await;
+    only.stop().await;
+    let writable = only.recover(&[]).await.exits_with(0);
+    let script = r#"mount --bind -o ro "$1" "$1" && exec "$0" recover --data-dir "$1""#;
+    let mut command = Command::new("unshare");
+    command.args(["-rm", "sh", "-c", script, BINARY]);
+    let read_only = Running::start(command.arg(&only.data_dir)).ended().await;
+    assert_eq!(read_only.exits_with(0).stdout, writable.stdout);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn root_leaves_all_files_to_their_owner() {
+    const OWNER: u32 = 2500;
+    let site = Site::new().await;
+    let ([mut only], _) = site.cluster(&[SHORT_SEGMENTS]).await;
+    only.stop().await;
+    fs::remove_file(only.data_dir.join("LOCK")).expect("it exists");
+    for name in only.files().into_keys().chain(["log".into()]) {
+        if chown(only.data_dir.join(name), Some(OWNER), Some(OWNER)).is_err() {
+            return skip("only root can give files away");
+        }
+    }
+    only.recover(&["--yes"]).await.exits_with(0);
+    for name in only.files().into_keys() {
+        let metadata = only.data_dir.join(&name).metadata().expect("it exists");
+        assert_eq!((metadata.uid(), metadata.gid()), (OWNER, OWNER), "{name:?}");
+    }
 }
 
 /// The old replicas are a majority of the old members. They reach a later term than the survivor, and have a wrong record of

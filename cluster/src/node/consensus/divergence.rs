@@ -5,9 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::{self, Discriminant};
+use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::Consensus;
+use crate::log::{LastCopy, Notice};
 use crate::node::mailboxes::Compared;
 use crate::node::peers::wire::Frame;
 use crate::raft::{Contradiction, LogIndex, Message, NodeId, Term};
@@ -22,6 +25,9 @@ pub(super) struct Divergence {
     outvoted: BTreeSet<NodeId>,
     /// The last contradiction that was logged, with its sender and term. A peer repeats it with each heartbeat.
     logged: Option<(NodeId, Term, Discriminant<Contradiction>)>,
+    data_dir: PathBuf,
+    /// Whether `data_dir` has the [`LastCopy`] notice.
+    has_notice: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -34,6 +40,13 @@ enum Finding {
 }
 
 impl Divergence {
+    pub(super) fn new(data_dir: PathBuf) -> Self {
+        Divergence {
+            data_dir,
+            ..Divergence::default()
+        }
+    }
+
     pub(super) fn note(&mut self, follower: NodeId, compared: Compared) {
         let Compared { index, is_same } = compared;
         let finding = if is_same {
@@ -84,13 +97,27 @@ impl Consensus {
         };
         self.context.metrics.drop_frame("contradiction");
         let kind = Some((from, term, mem::discriminant(&contradiction)));
-        if mem::replace(&mut self.divergence.logged, kind) != kind {
+        let is_new = mem::replace(&mut self.divergence.logged, kind) != kind;
+        if is_new {
             tracing::error!(
                 "a message of replica {from} was dropped: {contradiction}. Most replicas may have lost data"
             );
         }
         if let Contradiction::LostCommit(index) = contradiction {
-            self.context.shared.set_diverged(index);
+            // The write blocks this actor, but the replica stops serving anyway. If it fails, the next heartbeat repeats it.
+            if !self.divergence.has_notice {
+                let disk = self.context.env.disk.as_ref();
+                let stored = LastCopy { index }.store(disk, &self.divergence.data_dir);
+                self.divergence.has_notice = stored.is_ok();
+                if is_new && let Err(error) = stored {
+                    tracing::error!(
+                        "{error}. ⚠ If this replica restarts, the leader overwrites its committed entries"
+                    );
+                }
+            }
+            let shared = &self.context.shared;
+            shared.has_last_copy.store(true, Ordering::Relaxed);
+            shared.set_diverged(index);
         }
     }
 

@@ -27,6 +27,7 @@ use super::mailboxes::writer::Queued;
 use super::mailboxes::{Compared, ReadReply, WriteReply};
 use super::peers::Peers;
 use super::peers::wire::Frame;
+use super::settings::Settings;
 use super::shared::context::Context;
 use super::shared::metrics::{gauge_value, observe_writes};
 use super::shared::state::{Applied, Phase, View};
@@ -39,9 +40,9 @@ use crate::raft::{
     Role, Status, Term,
 };
 use crate::time::Time;
-pub(crate) use admission::Admission;
+use admission::Admission;
 use divergence::Divergence;
-pub(crate) use lease::LeaseNotes;
+use lease::LeaseNotes;
 use members::{AskedChange, OpenChange};
 use proposal_limit::ProposalLimit;
 use upkeep::merged;
@@ -136,15 +137,17 @@ impl Consensus {
         core: Raft,
         mailbox: Mailbox,
         reader: LogReader,
-        admission: Admission,
-        lease_notes: LeaseNotes,
+        settings: &Settings,
         channels: Channels,
     ) -> Self {
         Consensus {
-            admission,
+            admission: Admission::new(&settings.limits, settings.bounds),
             limit: ProposalLimit::new(mailbox.batch),
             waiting: WaitingWrites::default(),
-            lease_notes,
+            lease_notes: LeaseNotes::new(
+                settings.data_dir.clone(),
+                settings.timing.promise_for_lease(),
+            ),
             dropped_before: 0,
             full_disks: free_space::FullDisks::default(),
             hanging_reads: BTreeMap::new(),
@@ -156,7 +159,7 @@ impl Consensus {
             asked_change: None,
             changes: Vec::new(),
             heartbeats: meter::Heartbeats::default(),
-            divergence: Divergence::default(),
+            divergence: Divergence::new(settings.data_dir.clone()),
             context,
             core,
             mailbox,

@@ -150,6 +150,8 @@ pub(crate) struct Shared {
     pub(crate) has_bodies: AtomicBool,
     /// The first index at which this replica's digest differs from the leader's; 0 if there is none.
     diverged: AtomicU64,
+    /// Whether a leader has lacked an entry that is committed here. The consensus actor sets it.
+    pub(crate) has_last_copy: AtomicBool,
     /// Whether this replica knows the leader of its term. The consensus actor sets it.
     pub(crate) has_leader: AtomicBool,
     /// The replicas' HTTP addresses, which they tell each other when they connect.

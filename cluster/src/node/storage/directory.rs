@@ -8,8 +8,8 @@ use super::checkpoints::{self, Start};
 use crate::chat::{Chat, Command};
 use crate::env::{Disk, Env};
 use crate::log::{
-    Ballast, DirectoryLock, Identity, KnownPeers, LeaseNote, Log, LogOptions, Lost, Notice,
-    StaleCopy,
+    Ballast, DirectoryLock, Identity, KnownPeers, LastCopy, LeaseNote, Log, LogOptions, Lost,
+    Notice, StaleCopy,
 };
 use crate::node::error::NodeError;
 use crate::node::settings::Settings;
@@ -31,8 +31,21 @@ pub(crate) struct Opened {
     pub(crate) lock: DirectoryLock,
 }
 
+/// Why a data directory is opened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Run,
+    /// The replica becomes the only member, so no leader can overwrite its log.
+    Recover,
+}
+
 /// Opens the data directory and recovers the log. Blocks.
-pub(crate) fn open(env: &Env, settings: &Settings, seed: u64) -> Result<Opened, NodeError> {
+pub(crate) fn open(
+    env: &Env,
+    settings: &Settings,
+    seed: u64,
+    purpose: Purpose,
+) -> Result<Opened, NodeError> {
     let directory = &settings.data_dir;
     let (identity, lock) = Identity::load_or_create(
         env.disk.as_ref(),
@@ -43,6 +56,9 @@ pub(crate) fn open(env: &Env, settings: &Settings, seed: u64) -> Result<Opened, 
         seed,
     )?;
     refuse_if_lost(env.disk.as_ref(), directory)?;
+    if purpose == Purpose::Run {
+        refuse_if_last_copy(env.disk.as_ref(), directory)?;
+    }
     let known_peers = KnownPeers::load(Arc::clone(&env.disk), directory)?;
     let (mut log, recovered) = Log::open(
         Arc::clone(&env.disk),
@@ -120,6 +136,17 @@ pub(super) fn refuse_if_lost(disk: &dyn Disk, directory: &Path) -> Result<(), No
         Some(Lost { reason }) => Err(NodeError::Lost {
             notice: directory.join(Lost::FILE),
             reason,
+        }),
+    }
+}
+
+/// Fails if this replica has found that its leader lacks committed entries.
+pub(crate) fn refuse_if_last_copy(disk: &dyn Disk, directory: &Path) -> Result<(), NodeError> {
+    match LastCopy::load(disk, directory)? {
+        None => Ok(()),
+        Some(LastCopy { index }) => Err(NodeError::LastCopy {
+            directory: directory.to_owned(),
+            index,
         }),
     }
 }

@@ -4,11 +4,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::checkpoints;
-use super::directory::{Opened, log_options, open, refuse_if_lost};
+use super::directory::{Opened, Purpose, log_options, open, refuse_if_lost};
 use crate::chat::Command;
-use crate::env::Env;
+use crate::env::{Env, OwnedDisk, ReadOnlyDisk};
 use crate::log::{
-    Checkpoint, DirectoryLock, Identity, IdentityError, LeaseNote, Log, MissingSegment,
+    Checkpoint, DirectoryLock, Identity, IdentityError, LastCopy, LeaseNote, Log, MissingSegment,
+    Notice,
 };
 use crate::node::error::NodeError;
 use crate::node::settings::{DEFAULT_SEGMENT_BYTES, Settings};
@@ -34,14 +35,23 @@ pub struct Survivor {
 }
 
 impl Survivor {
-    /// Reads the data directory of a stopped replica, and writes nothing.
+    /// Reads the data directory of a stopped replica, and opens nothing for writing.
     ///
     /// # Errors
     /// There is no replica, it runs, or it cannot go on alone: its files are damaged, or its log has not reached its
     /// leader's checkpoint.
     pub fn open(data_dir: &Path) -> Result<Survivor, NodeError> {
-        let env = Env::system().map_err(NodeError::Randomness)?;
-        Survivor::open_in(env, data_dir, DEFAULT_SEGMENT_BYTES)
+        let mut env = Env::system().map_err(NodeError::Randomness)?;
+        let reading = Env {
+            disk: Arc::new(ReadOnlyDisk),
+            ..env.clone()
+        };
+        let survivor = Survivor::open_in(reading, data_dir, DEFAULT_SEGMENT_BYTES)?;
+        // The replica has created `log` itself. The directory above it may be a volume of root.
+        if let Some(disk) = OwnedDisk::for_owner_of(&data_dir.join("log")) {
+            env.disk = Arc::new(disk);
+        }
+        Ok(Survivor { env, ..survivor })
     }
 
     /// Like [`Survivor::open`], for simulations.
@@ -106,7 +116,7 @@ impl Survivor {
             stale_copy,
             lock: _lock,
             ..
-        } = open(&self.env, &self.settings, self.env.seed)?;
+        } = open(&self.env, &self.settings, self.env.seed, Purpose::Recover)?;
         // Release the ballast, because the disk may be too full for the new entry.
         ballast.release();
         log.keep_ballast(ballast, Some(Command::drops_messages));
@@ -138,6 +148,6 @@ impl Survivor {
             identity.store(disk, directory)?;
             return Err(NodeError::NoRoom);
         }
-        Ok(())
+        Ok(LastCopy::remove(disk, directory)?)
     }
 }

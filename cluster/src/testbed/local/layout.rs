@@ -171,6 +171,14 @@ pub(super) fn is_content(name: &OsStr) -> bool {
     !name.as_encoded_bytes().starts_with(b".") && name != "lost+found"
 }
 
+/// Whether this is the name of a file that the launcher writes.
+pub(super) fn is_launchers_file(name: &OsStr) -> bool {
+    let replica = name.to_str().and_then(|name| name.strip_suffix(".log"));
+    name == FILE
+        || name == NEW_FILE
+        || replica.is_some_and(|name| replica_id(name.as_ref()).is_some())
+}
+
 /// The replica whose data directory has exactly this name.
 pub(super) fn replica_id(name: &OsStr) -> Option<NodeId> {
     let number = name.to_str()?.strip_prefix("node-")?;

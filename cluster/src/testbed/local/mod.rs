@@ -6,6 +6,7 @@ mod control;
 mod disks;
 mod error;
 mod faults;
+mod first_leader;
 mod first_start;
 mod group;
 mod grow;
@@ -159,9 +160,15 @@ impl LocalCluster {
             cluster.warn_of_missing_segments();
         }
         cluster.spawn_all(elects_early)?;
-        cluster.wait_until_ready().await?;
+        match &first_start {
+            Some(first_start) => tokio::select! {
+                ready = cluster.wait_until_ready() => ready?,
+                Err(error) = first_start.watch_for_log() => return Err(error),
+            },
+            None => cluster.wait_until_ready().await?,
+        }
         if let Some(first_start) = first_start {
-            first_start.succeed();
+            first_start.succeed()?;
             // ⚠ A founder that loses its directory from now on would begin an empty chat with the same id.
             for member in &mut cluster.members {
                 member.may_bootstrap = false;
@@ -248,7 +255,7 @@ impl LocalCluster {
             elsewhere: Vec::new(),
             retired_at_start: plan.retired.into_iter().collect(),
             withheld_at_start: plan.withheld.into_iter().collect(),
-            deferred: plan.order.deferred(|_| false),
+            deferred: plan.order.deferred(),
             order: plan.order,
             unused_ids,
         })

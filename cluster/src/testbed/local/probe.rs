@@ -1,6 +1,7 @@
 //! Finds out whether a replica serves.
 
 use crate::client::{AskError, ReplicaClient};
+use crate::node::DiskTrouble;
 use crate::raft::{LogIndex, Term};
 
 /// The state of a replica, from its own answers.
@@ -15,7 +16,26 @@ pub(super) enum Health {
         why: AskError,
         /// How far the replica's startup has progressed, if known.
         progress: Option<Progress>,
+        /// None if the replica does not respond.
+        report: Option<Report>,
     },
+}
+
+/// What a replica that does not serve says about itself.
+#[derive(Debug)]
+pub(super) struct Report {
+    /// The last entry of its log, which may not be durable yet.
+    pub(super) last: (Term, LogIndex),
+    pub(super) error: Option<String>,
+}
+
+impl Report {
+    pub(super) fn has_full_disk(&self) -> bool {
+        let full = DiskTrouble::Full.to_string();
+        self.error
+            .as_ref()
+            .is_some_and(|error| error.contains(&full))
+    }
 }
 
 /// How far a replica's start has come. Later stages compare as greater.
@@ -35,10 +55,18 @@ pub(super) async fn health(client: &ReplicaClient, url: &str) -> Health {
         (Err(why), Ok(status)) => Health::Not {
             why,
             progress: Some(Progress::Applied(status.applied_index)),
+            report: Some(Report {
+                last: status
+                    .log_terms
+                    .last()
+                    .map_or_default(|run| (run.term, run.last_index)),
+                error: status.error,
+            }),
         },
         (Err(why), Err(_)) | (Ok(()), Err(why)) => Health::Not {
             why,
             progress: None,
+            report: None,
         },
     }
 }

@@ -1,6 +1,6 @@
 //! Waits until a leader serves, and checks the replicas' health.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
@@ -18,7 +18,7 @@ const FOLLOWERS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The time limit for a leader to serve. Replicas that verify and replay their logs cannot serve
 /// yet, so the limit starts again whenever one of them makes progress.
-struct ReadyDeadline {
+pub(super) struct ReadyDeadline {
     timeout: Duration,
     deadline: Instant,
     /// The furthest progress of each replica.
@@ -26,7 +26,7 @@ struct ReadyDeadline {
 }
 
 impl ReadyDeadline {
-    fn new(timeout: Duration) -> Self {
+    pub(super) fn new(timeout: Duration) -> Self {
         ReadyDeadline {
             timeout,
             deadline: Instant::now() + timeout,
@@ -34,8 +34,12 @@ impl ReadyDeadline {
         }
     }
 
+    pub(super) fn restart(&mut self) {
+        self.deadline = Instant::now() + self.timeout;
+    }
+
     /// Records the replicas' progress, and returns whether the time is up.
-    fn is_over(&mut self, healths: &[(NodeId, Health)]) -> bool {
+    pub(super) fn is_over(&mut self, healths: &[(NodeId, Health)]) -> bool {
         for (id, health) in healths {
             let Health::Not {
                 progress: Some(progress),
@@ -47,7 +51,7 @@ impl ReadyDeadline {
             let furthest = self.progress.entry(*id).or_insert(*progress);
             if *furthest < *progress {
                 *furthest = *progress;
-                self.deadline = Instant::now() + self.timeout;
+                self.restart();
             }
         }
         Instant::now() >= self.deadline
@@ -92,7 +96,9 @@ impl LocalCluster {
         if let Some(program) = &self.options.program {
             return self.wait_for_program(program.as_ref()).await;
         }
-        self.elect_newest_log().await?;
+        if self.options.needs_only_majority {
+            self.wait_for_first_leader().await?;
+        }
         let timeout = self.options.ready_timeout;
         let mut limit = ReadyDeadline::new(timeout);
         let mut led_since = None;
@@ -127,37 +133,8 @@ impl LocalCluster {
         }
     }
 
-    /// Starts the deferred replicas once a leader serves, or once they are needed in the place of failed ones.
-    async fn elect_newest_log(&mut self) -> Result<(), LocalError> {
-        let timeout = self.options.ready_timeout;
-        let mut limit = ReadyDeadline::new(timeout);
-        while !self.deferred.is_empty() {
-            let healths = self.healths().await;
-            let still_wait = if self.has_serving_leader(&healths).await {
-                BTreeSet::new()
-            } else if limit.is_over(&healths) {
-                // One replica that hangs, or whose disk is full, must not keep a sound majority from serving.
-                crate::say!(
-                    "⚠ The replicas with the newest logs have no leader after {timeout:?}, so the others start too. If those are \
-                     older copies, they may overwrite newer messages."
-                );
-                BTreeSet::new()
-            } else {
-                // A member whose address is unavailable has not started at all.
-                let has_failed = |id| match self.index(id) {
-                    Ok(index) => !self.deferred.contains(&id) && !self.members[index].is_running(),
-                    Err(_) => true,
-                };
-                self.order.deferred(has_failed)
-            };
-            self.spawn_deferred(&still_wait)?;
-            tokio::time::sleep(READY_POLL).await;
-        }
-        Ok(())
-    }
-
     /// Whether a leader serves. It may be a member that the user has started.
-    async fn has_serving_leader(&self, healths: &[(NodeId, Health)]) -> bool {
+    pub(super) async fn has_serving_leader(&self, healths: &[(NodeId, Health)]) -> bool {
         let mut states = healths.iter().map(|(_, health)| health);
         if states
             .clone()
@@ -175,7 +152,7 @@ impl LocalCluster {
     }
 
     /// Asks all running replicas for their health at the same time.
-    async fn healths(&self) -> Vec<(NodeId, Health)> {
+    pub(super) async fn healths(&self) -> Vec<(NodeId, Health)> {
         let mut asked = JoinSet::new();
         for member in self.members.iter().filter(|member| member.is_running()) {
             let Replica { id, url, pid, .. } = member.replica.clone();
@@ -188,6 +165,7 @@ impl LocalCluster {
                         |why| Health::Not {
                             why,
                             progress: None,
+                            report: None,
                         },
                         |()| Health::Leads(0),
                     )
@@ -207,11 +185,14 @@ impl LocalCluster {
         healths
     }
 
-    fn no_leader(&self, timeout: Duration, healths: &[(NodeId, Health)]) -> LocalError {
+    pub(super) fn no_leader(&self, timeout: Duration, healths: &[(NodeId, Health)]) -> LocalError {
         let mut text = format!("no leader serves after {timeout:?}");
         for (id, health) in healths {
             let how = match health {
-                Health::Not { why, .. } => why.to_string(),
+                Health::Not { why, report, .. } => {
+                    let error = report.as_ref().and_then(|report| report.error.clone());
+                    error.unwrap_or_else(|| why.to_string())
+                }
                 Health::Serves | Health::Leads(_) => "it serves but does not lead".to_owned(),
             };
             text.push_str(&format!("\nreplica {id}: {how}"));
@@ -239,7 +220,14 @@ mod tests {
         let why = client.ready("").await.expect_err("this is not a URL");
         let starts = |progress| {
             let why = why.clone();
-            [(1, Health::Not { why, progress })]
+            [(
+                1,
+                Health::Not {
+                    why,
+                    progress,
+                    report: None,
+                },
+            )]
         };
         // A timeout of zero is over at once, unless progress starts it again.
         let mut limit = ReadyDeadline::new(Duration::ZERO);

@@ -1,6 +1,10 @@
 //! Replicas that are foreign, diverged or restored. Their trouble must stay their own.
 
+use std::assert_matches;
+
+use telegraft_cluster::env::Disk;
 use telegraft_cluster::log::{Log, LogOptions};
+use telegraft_cluster::node::{NodeError, Survivor};
 use telegraft_cluster::raft::{Append, Payload};
 use tokio::time::{sleep, timeout};
 
@@ -192,35 +196,60 @@ fn a_leader_that_has_diverged_unnoticed_blames_nobody_and_is_outvoted() {
     });
 }
 
-#[test]
-fn a_follower_whose_leader_has_lost_committed_entries_stops_serving() {
-    simulate(async {
-        let mut cluster = Cluster::start(1, 3, Mailbox::Lanes).await;
-        cluster.create_lobby().await;
-        sleep(A_WHILE).await;
-        let leader = cluster.leader().await;
-        let (restored, kept) = ([leader, leader % 3 + 1], (leader + 1) % 3 + 1);
-        let copies = restored.map(|id| Arc::new(cluster.disks[&id].fork()));
-        for _ in 0..10 {
-            cluster.write(send("lost"), None).await;
-        }
-        cluster.settled().await;
-        for (id, copy) in restored.into_iter().zip(copies) {
-            cluster.crash(id);
-            cluster.network.cut(kept, id);
-            cluster.disks.insert(id, copy);
-        }
-        for id in restored {
-            cluster.boot(id, false).await;
-        }
-        sleep(A_WHILE).await;
-        cluster.network.mend();
-        cluster.write(send("new"), None).await;
-        sleep(A_WHILE).await;
-        assert_eq!(cluster.diverged(), [kept]);
+/// Returns a cluster whose majority was restored from backups, and the stopped follower with the last copy of ten messages.
+async fn with_last_copy() -> (Cluster, NodeId) {
+    let mut cluster = Cluster::start(1, 3, Mailbox::Lanes).await;
+    cluster.create_lobby().await;
+    sleep(A_WHILE).await;
+    let leader = cluster.leader().await;
+    let (restored, kept) = ([leader, leader % 3 + 1], (leader + 1) % 3 + 1);
+    let copies = restored.map(|id| Arc::new(cluster.disks[&id].fork()));
+    for _ in 0..10 {
+        cluster.write(send("lost"), None).await;
+    }
+    cluster.settled().await;
+    for (id, copy) in restored.into_iter().zip(copies) {
+        cluster.crash(id);
+        cluster.network.cut(kept, id);
+        cluster.disks.insert(id, copy);
+    }
+    for id in restored {
+        cluster.boot(id, false).await;
+    }
+    sleep(A_WHILE).await;
+    cluster.network.mend();
+    cluster.write(send("new"), None).await;
+    sleep(A_WHILE).await;
+    assert_eq!(cluster.diverged(), [kept]);
+    cluster.crash(kept);
+    let refused = cluster.try_boot_with(kept, false, |_| {}).await;
+    assert_matches!(refused, Err(NodeError::LastCopy { .. }));
+    (cluster, kept)
+}
 
-        // After a restart it follows the others.
-        cluster.crash(kept);
+#[test]
+fn a_follower_with_the_last_copy_of_committed_entries_keeps_them_through_recover() {
+    simulate(async {
+        let (mut cluster, kept) = with_last_copy().await;
+        let env = Env {
+            disk: Arc::clone(&cluster.disks[&kept]) as _,
+            ..Env::system().unwrap()
+        };
+        let survivor = Survivor::open_in(env, "/data".as_ref(), 1 << 20).unwrap();
+        survivor.go_on_alone().unwrap();
+        cluster.boot(kept, false).await;
+        sleep(A_WHILE).await;
+        let bodies = cluster.bodies(kept, Consistency::Linearizable, 0).await;
+        assert_eq!(bodies, ["lost"; 10]);
+    });
+}
+
+#[test]
+fn a_follower_with_the_last_copy_follows_the_others_once_its_notice_is_deleted() {
+    simulate(async {
+        let (mut cluster, kept) = with_last_copy().await;
+        let notice = "/data/last-copy.json".as_ref();
+        cluster.disks[&kept].remove(notice).unwrap();
         cluster.boot(kept, false).await;
         sleep(A_WHILE).await;
         let bodies = cluster.bodies(kept, Consistency::Linearizable, 0).await;

@@ -82,6 +82,14 @@ fn contradict(one: &Directory, other: &Directory) -> bool {
     !agreements.is_empty() && !agreements.contains(&true)
 }
 
+/// The voter with the newest log. Only a voter's log counts: a leader that has removed itself may be
+/// the only replica with that entry, and then the others need its vote.
+pub(super) fn newest_voter<'a>(logs: &Logs<'a>) -> Option<(NodeId, &'a LogEnd)> {
+    let logs = logs.iter().map(|(id, log)| (*id, *log));
+    let voters = logs.filter(|(id, log)| log.members.is_voter(*id));
+    voters.max_by_key(|(_, log)| log.last)
+}
+
 /// Whether one of the replicas with these `logs` can win an election. A replica votes only for a
 /// log that is at least as new as its own. The `other_voters` have no log here, and vote for any.
 pub(super) fn can_elect(logs: &Logs, other_voters: impl Fn(NodeId) -> bool) -> bool {

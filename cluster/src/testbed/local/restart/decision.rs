@@ -24,13 +24,15 @@
 //! - The started replicas can elect a leader, with the votes of the `awaited` ones if there are any.
 //! - Blank replicas are no majority beside any data.
 //! - The first leader has the newest log of the started voters (`order.rs`).
+//! - That log overwrites no entry that half of the voters hold (`conflict.rs`).
 //! - A replica bootstraps only if no directory of its cluster has met it.
 //! - Each directory belongs to a `started` replica, or is `unused` and so gets named.
 //! - If the directories show that messages of the last run are missing, `loss` says why.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::clusters::{self, Cluster, Logs, can_elect, former_majority};
+use super::clusters::{self, Cluster, Logs, can_elect, former_majority, newest_voter};
+use super::conflict::Conflict;
 use super::directory::{Directories, Directory, LogEnd};
 use super::order::StartOrder;
 use crate::log::have_same_origin;
@@ -142,6 +144,10 @@ pub(super) enum Refusal {
     Misnamed,
     /// Older copies would elect the leader, whichever replicas start first.
     OutdatedMajority,
+    /// The newest log would overwrite entries that may be committed.
+    Conflict,
+    /// This user may not read a member's directory, which may have the newest log.
+    Denied,
     NoMajority,
 }
 
@@ -262,12 +268,9 @@ impl DataDirectory<'_> {
         if !self.continue_last_run(&logs) {
             logs = cluster.logs(&may_start);
         }
-        // Only a voter's log counts. A leader that has removed itself may be the only replica with
-        // that entry, and then the others need its vote.
-        let voters = logs.iter().filter(|(id, log)| log.members.is_voter(**id));
-        let (&voter, &newest) = voters
-            .max_by_key(|(_, log)| log.last)
-            .ok_or(Refusal::NoMajority)?;
+        let (voter, newest) = newest_voter(&logs).ok_or(Refusal::NoMajority)?;
+        // ⚠ Check this before the newest log chooses the replicas: it may leave out those that it conflicts with.
+        refuse_conflict(&logs)?;
         let mut plan = self.choose_replicas(cluster, voter, newest, &may_start);
         let outdated = former_majority(&cluster.logs(|id| plan.started.contains(&id)));
         plan.leave_out(&outdated, newest);
@@ -286,6 +289,11 @@ impl DataDirectory<'_> {
                 Refusal::OutdatedMajority
             });
         }
+        refuse_conflict(&logs)?;
+        let is_denied = |id| self.directories.get(id).is_some_and(Directory::is_denied);
+        if plan.started.iter().any(is_denied) {
+            return Err(Refusal::Denied);
+        }
         plan.order = StartOrder::new(&logs, &plan.bootstrapped);
         if plan.order.lets_older_term_win() {
             return Err(Refusal::OutdatedMajority);
@@ -301,7 +309,8 @@ impl DataDirectory<'_> {
         plan.superseded = superseded
             .filter(|(id, log)| {
                 let was_member = self.directories[&voter].met.contains_key(id);
-                was_member && !newest.members.contains(*id) && log.last <= newest.last
+                let is_prefix = log.last <= newest.last && Conflict::between(log, newest).is_none();
+                was_member && !newest.members.contains(*id) && is_prefix
             })
             .map(|(id, _)| id)
             .collect();
@@ -458,6 +467,10 @@ impl DataDirectory<'_> {
             logs.keys().any(|id| contested.contains(id)) && can_elect(&logs, |_| false)
         })
     }
+}
+
+fn refuse_conflict(logs: &Logs) -> Result<(), Refusal> {
+    Conflict::find(logs).map_or(Ok(()), |_| Err(Refusal::Conflict))
 }
 
 /// Whether so many `logs` still list `removed` that no majority can have its removal. The next

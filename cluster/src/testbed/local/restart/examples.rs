@@ -1,10 +1,10 @@
 //! Tests the decision in states that `model.rs` lacks, such as corrupt logs and unfinished changes.
 
 use super::decision::{Listing, Refusal, decide};
-use super::directory::{Directories, Directory, LogEnd};
+use super::directory::{Directories, Directory, LogEnd, Unusable};
 use super::remedy;
 use crate::log::Identity;
-use crate::raft::{Configuration, LogIndex, Members, NodeId};
+use crate::raft::{Configuration, LogIndex, Members, NodeId, Term};
 
 const OLD: &str = "c";
 const RECOVERED: &str = "c.recovered-1";
@@ -35,6 +35,7 @@ fn directory(cluster_id: &str, last_index: LogIndex, voters: &[NodeId]) -> Direc
         }),
         log: Ok(LogEnd {
             last: (1, last_index),
+            earlier: vec![(0, 0)],
             current_term: 1,
             members,
         }),
@@ -104,7 +105,7 @@ fn old_replicas_with_newer_logs_do_not_start_beside_a_recovered_one() {
 #[test]
 fn old_replicas_do_not_return_beside_a_recovered_one_whose_log_is_corrupt() {
     let corrupt = Directory {
-        log: Err("corrupt".to_owned()),
+        log: Err(Unusable::default()),
         ..directory(RECOVERED, 10, &[3])
     };
     let old = directory(OLD, 20, &[1, 2, 3]);
@@ -188,7 +189,7 @@ fn a_log_does_not_retire_a_replica_that_it_has_never_met() {
 fn founders_that_have_bootstrapped_again_do_not_serve_beside_a_listed_original() {
     let original = directory(OLD, 5, &[1, 2, 3]);
     let corrupt = Directory {
-        log: Err("corrupt".to_owned()),
+        log: Err(Unusable::default()),
         met: [].into(),
         ..original.clone()
     };
@@ -247,9 +248,67 @@ fn older_logs_wait_until_they_are_needed() {
         (3, directory(OLD, 21, &[1, 2, 3])),
     ]);
     let order = decide(&known(&[], &[]), &directories).unwrap().order;
-    assert_eq!(order.deferred(|_| false), [2].into());
-    for failed in [1, 3] {
-        assert_eq!(order.deferred(|id| id == failed), [].into());
+    assert_eq!(order.deferred(), [2].into());
+    assert_eq!(order.deferred_without(&[1].into()), Some([].into()));
+    assert_eq!(order.deferred_without(&[3].into()), None);
+
+    // A leader with a full disk passes its log on.
+    let mut order = order;
+    assert!(!order.advance(1, (1, 20)));
+    assert!(order.advance(1, (2, 22)));
+    assert_eq!(order.deferred_without(&[3].into()), Some([].into()));
+}
+
+/// The directory of a founder whose log has this base, and then terms that end with these entries.
+fn with_terms(ends: &[(Term, LogIndex)]) -> Directory {
+    let mut directory = directory(OLD, 0, &[1, 2, 3]);
+    let log = directory.log.as_mut().unwrap();
+    let (last, earlier) = ends.split_last().unwrap();
+    (log.last, log.earlier, log.current_term) = (*last, earlier.to_vec(), 9);
+    directory
+}
+
+#[test]
+fn only_a_conflict_with_an_entry_that_may_be_committed_is_refused() {
+    let is_refused = |logs: [&[(Term, LogIndex)]; 3]| {
+        let directories = named([1, 2, 3].map(|id| (id, with_terms(logs[id as usize - 1]))));
+        let refusal = decide(&known(&[], &[]), &directories).err();
+        assert!(
+            matches!(refusal, None | Some(Refusal::Conflict)),
+            "{refusal:?}"
+        );
+        refusal.is_some()
+    };
+    let newest = &[(0, 0), (1, 10), (5, 11)];
+    let prefix = &[(0, 0), (1, 10)];
+    let longer = &[(0, 0), (1, 11)];
+    assert!(!is_refused([prefix, prefix, newest]));
+    assert!(!is_refused([prefix, longer, newest]));
+    assert!(is_refused([longer, longer, newest]));
+    // The two logs conflict with each other too, after the entry that they share, or at once.
+    assert!(is_refused([
+        &[(0, 0), (1, 11), (2, 12)],
+        &[(0, 0), (1, 12), (3, 13)],
+        newest
+    ]));
+    assert!(!is_refused([&[(0, 0), (1, 10), (2, 12)], longer, newest]));
+
+    // A log drops only committed entries, and its dropped ones count for no other log's majority.
+    assert!(is_refused([&[(1, 30), (1, 40)], prefix, newest]));
+    let dropped = &[(5, 30), (5, 40)];
+    assert!(!is_refused([longer, dropped, &[(0, 0), (1, 10), (5, 41)]]));
+    assert!(!is_refused([prefix, prefix, dropped]));
+}
+
+#[test]
+fn a_directory_that_the_user_may_not_read_is_not_taken_for_a_corrupt_one() {
+    for (is_denied, expected) in [(false, None), (true, Some(Refusal::Denied))] {
+        let intact = directory(OLD, 20, &[1, 2, 3]);
+        let mut third = intact.clone();
+        let reason = String::new();
+        third.log = Err(Unusable { reason, is_denied });
+        let directories = named([(1, intact.clone()), (2, intact), (3, third)]);
+        assert_eq!(decide(&known(&[], &[]), &directories).err(), expected);
     }
 }
 
@@ -260,9 +319,10 @@ fn a_log_that_needs_the_whole_older_majority_starts_unless_that_has_forgotten_it
         let mut older = directory(OLD, 20, &[1, 2, 3]);
         let log = newest.log.as_mut().unwrap();
         (log.last, log.current_term) = ((2, 21), 2);
+        log.earlier.push((1, 20));
         older.log.as_mut().unwrap().current_term = current_term;
         let directories = named([(1, older.clone()), (2, older), (3, newest)]);
-        decide(&known(&[], &[]), &directories).map(|plan| plan.order.deferred(|_| false))
+        decide(&known(&[], &[]), &directories).map(|plan| plan.order.deferred())
     };
     assert_eq!(started_with(2), Ok([].into()));
     assert_eq!(started_with(1), Err(Refusal::OutdatedMajority));
@@ -310,7 +370,7 @@ fn without_the_file_only_a_running_member_is_awaited() {
 fn a_refusal_has_its_reason() {
     let old = directory(OLD, 20, &[1, 2, 3]);
     let corrupt = Directory {
-        log: Err("corrupt".to_owned()),
+        log: Err(Unusable::default()),
         met: [].into(),
         ..old.clone()
     };

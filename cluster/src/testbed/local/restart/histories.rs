@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 
-use super::decision::{Loss, Plan, decide};
+use super::decision::{Loss, Plan, Refusal, decide};
 use super::model::{Change, Ids, Stored, World};
 use super::remedy;
 use crate::raft::NodeId;
@@ -14,6 +14,8 @@ enum Step {
     /// Starts the cluster, and sends a message.
     Run(Option<Change>),
     BackUp(NodeId),
+    /// Starts the backup elsewhere, as a user does to check it.
+    StartBackup,
     Lose(NodeId),
     LoseAll,
     LoseListing,
@@ -45,7 +47,8 @@ fn steps(world: &World) -> Vec<Step> {
         let mut ids = &world.listing.listed | &world.listing.removed;
         ids.insert(backup.replica);
         ids.insert(ids.last().unwrap() + 1);
-        steps.extend(ids.into_iter().map(Step::RestoreAs).chain([Step::Misplace]));
+        steps.extend(ids.into_iter().map(Step::RestoreAs));
+        steps.extend([Step::Misplace, Step::StartBackup]);
     }
     steps
 }
@@ -61,6 +64,7 @@ fn after(world: &World, step: Step) -> Option<World> {
                 ..world.directories[&number].clone()
             });
         }
+        Step::StartBackup => world.start_backup()?,
         Step::Lose(number) => world.directories.retain(|other, _| *other != number),
         Step::LoseAll => world.directories.clear(),
         Step::LoseListing => world.lose_listing(),
@@ -109,6 +113,60 @@ fn check_choice(world: &World, plan: &Plan) -> Result<(), &'static str> {
     require(!(is_new && has_run), "it begins no cluster beside data")
 }
 
+fn is_on_half(replicas: &[&Stored], voters: &Ids, message: u64) -> bool {
+    let holders = replicas
+        .iter()
+        .filter(|up| voters.contains(&up.replica) && up.messages.contains(&message));
+    holders.count() * 2 >= voters.len()
+}
+
+/// Lets each replica, and each pair of them, fail at its start, if all have a directory and some have older logs.
+fn check_failures(world: &World, plan: &Plan) -> Result<(), &'static str> {
+    let mut voters = world.started(plan);
+    voters.retain(|up| up.voters.contains(&up.replica));
+    let newest_without = |absent: &Ids| {
+        let present = voters.iter().filter(|up| !absent.contains(&up.replica));
+        present.map(|up| up.last).max()
+    };
+    let newest = newest_without(&Ids::new());
+    if voters.iter().all(|up| Some(up.last) == newest) || !plan.bootstrapped.is_empty() {
+        return Ok(());
+    }
+    let deferred = plan.order.deferred();
+    for &one in &plan.started {
+        for &other in plan.started.range(one..) {
+            let failed = Ids::from([one, other]);
+            let still_wait = plan.order.deferred_without(&failed);
+            let has_newest = newest_without(&failed) == newest;
+            require(
+                still_wait.is_some() || !has_newest,
+                "a failure stops no start that has the newest log",
+            )?;
+            let waiting = &deferred & still_wait.as_ref().unwrap_or(&deferred);
+            let leader = world.elect_without(plan, &(&failed | &waiting));
+            let has_majority = world.elect_without(plan, &failed).is_some();
+            require(
+                leader.is_some() || still_wait.is_none() || !has_majority,
+                "a start that goes on after a failure elects a leader",
+            )?;
+            require(
+                leader.is_none_or(|leader| Some(leader.last) >= newest),
+                "no failure lets an older log win",
+            )?;
+        }
+        let (mut order, corrupt) = (plan.order.clone(), Ids::from([one]));
+        order.forget(one);
+        let still_wait = order.deferred_without(&corrupt);
+        let waiting = &deferred & &still_wait.ok_or("a corrupt log stops no start")?;
+        let leader = world.elect_without(plan, &(&corrupt | &waiting));
+        require(
+            leader.is_some() == world.elect_without(plan, &corrupt).is_some(),
+            "a majority serves without a corrupt log",
+        )?;
+    }
+    Ok(())
+}
+
 /// Checks a start, and returns the log that it serves.
 fn check_start(world: &World, plan: &Plan) -> Result<Stored, &'static str> {
     check_choice(world, plan)?;
@@ -116,9 +174,13 @@ fn check_start(world: &World, plan: &Plan) -> Result<Stored, &'static str> {
     let mut prepared = world.clone();
     prepared.prepare(plan);
     let served = prepared.elect(plan).ok_or("its replicas elect a leader")?;
-    let has_all = started
-        .iter()
-        .all(|up| served.messages.is_superset(&up.messages));
+    // Beside a later term, the messages of a minority look like the unacknowledged ones of a crash.
+    let mut copies = started.iter().copied().chain(&world.backup);
+    let is_fork = copies.any(|copy| copy.has_run_elsewhere);
+    let has_all = started.iter().all(|up| {
+        let mut missing = up.messages.difference(&served.messages);
+        missing.all(|message| is_fork && !is_on_half(&started, &up.voters, *message))
+    });
     require(has_all, "it serves the messages of all its replicas")?;
     for number in &plan.superseded {
         let is_served = served
@@ -229,10 +291,31 @@ fn check_older_copies(world: &World) -> Result<(), &'static str> {
                 check_refusal(&world)?;
                 continue;
             };
+            check_failures(&world, &plan)?;
             let served = world.elect(&plan).map(|leader| leader.messages);
             require(
                 served == Some(world.last_run.messages),
                 "the newest log wins",
+            )?;
+        }
+    }
+    Ok(())
+}
+
+/// Checks the start after two leaders in a row have crashed, each with an entry that only it has stored.
+fn check_crashed_leaders(world: &World) -> Result<(), &'static str> {
+    let voters: Ids = world.last_run.directories.keys().copied().collect();
+    for &first in &voters {
+        // The second leader needs a majority without the first one, whose log is longer.
+        let has_majority = (voters.len() - 1) * 2 > world.last_run.voters.len();
+        for &second in voters.iter().filter(|id| **id != first && has_majority) {
+            let mut world = world.clone();
+            world.crash_leaders(first, second);
+            let plan = plan(&world).ok_or("a crash causes no refusal")?;
+            let served = world.elect(&plan).map(|leader| leader.messages);
+            require(
+                served == Some(world.last_run.messages),
+                "a crash loses no message",
             )?;
         }
     }
@@ -250,6 +333,7 @@ enum Outcome {
 
 fn check(world: &World, last_step: Step) -> Result<Outcome, &'static str> {
     if matches!(last_step, Step::Run(_)) {
+        check_crashed_leaders(world)?;
         check_older_copies(world)?;
     }
     if let Some(backup) = &world.backup {
@@ -263,7 +347,11 @@ fn check(world: &World, last_step: Step) -> Result<Outcome, &'static str> {
             .map(|()| Outcome::NewChat);
     }
     let Some(plan) = plan(world) else {
-        require(!must_continue(world), "an intact majority starts")?;
+        let has_rival = world.directories.values().any(|it| it.has_run_elsewhere);
+        require(
+            has_rival || !must_continue(world),
+            "an intact majority starts",
+        )?;
         return check_refusal(world).map(|()| Outcome::Refused);
     };
     if !plan.awaited.is_empty() {
@@ -273,6 +361,7 @@ fn check(world: &World, last_step: Step) -> Result<Outcome, &'static str> {
         return require(is_stuck, "it waits only without a majority").map(|()| Outcome::Refused);
     }
     let served = check_start(world, &plan)?;
+    check_failures(world, &plan)?;
     if must_continue(world) {
         let is_calm = matches!(plan.loss, None | Some(Loss::Recovered(_)));
         let is_whole = served.messages == world.last_run.messages && is_calm;
@@ -354,6 +443,30 @@ fn all_histories_of_five_founders_obey_the_rules() {
 #[ignore = "takes minutes"]
 fn manual_longer_histories_obey_the_rules() {
     check_histories(after_first_run(1), 6);
+}
+
+#[test]
+fn a_backup_that_was_started_is_refused_with_a_choice_for_each_side() {
+    let steps = [
+        Step::BackUp(3),
+        Step::Run(None),
+        Step::StartBackup,
+        Step::RestoreAs(3),
+    ];
+    let world = steps
+        .into_iter()
+        .try_fold(after_first_run(3), |world, step| after(&world, step));
+    let (world, ids) = (world.unwrap(), [1, 2, 3]);
+    assert_eq!(
+        decide(&world.listing, &world.files()),
+        Err(Refusal::Conflict)
+    );
+    let remedies = remedy::find_all(&world.listing, &world.files(), &ids);
+    let choices: Vec<_> = remedies
+        .into_iter()
+        .map(|remedy| (remedy.moved_away, remedy.recovered))
+        .collect();
+    assert_eq!(choices, [([3].into(), None), ([1, 2].into(), Some(3))]);
 }
 
 #[test]

@@ -6,10 +6,11 @@
 //!    begins a new chat: only an empty directory gets one (`../first_start.rs`).
 //!
 //! `directory.rs` reads the directories, and `clusters.rs` groups them. `decision.rs` plans the
-//! start, `order.rs` says which replicas start first, and `remedy.rs` finds the ways out of a refusal.
-//! The steps after the reading are pure functions. `wording.rs` has the messages.
+//! start, `conflict.rs` compares the logs, `order.rs` says which replicas start first, and `remedy.rs`
+//! finds the ways out of a refusal. The steps after the reading are pure functions. `wording.rs` has the messages.
 
 mod clusters;
+mod conflict;
 mod decision;
 mod directory;
 #[cfg(test)]
@@ -28,14 +29,15 @@ use std::path::Path;
 
 pub(super) use decision::{Listing, Plan};
 pub(super) use order::StartOrder;
-pub(super) use wording::RESTORE_ADVICE;
+pub(super) use wording::{RESTORE_ADVICE, newest_log_advice};
 
 use directory::{Directories, Directory};
 use remedy::Remedy;
 
 use super::ports::LOOPBACK;
 use super::{LocalError, layout};
-use crate::node::Survivor;
+use crate::env::ReadOnlyDisk;
+use crate::node::{Survivor, refuse_if_last_copy};
 use crate::raft::NodeId;
 
 /// Reads the replicas' directories in `data_dir`, which is not empty, plans the start, and prints
@@ -54,6 +56,11 @@ pub(super) fn plan(data_dir: &Path, mut listing: Listing) -> Result<Plan, LocalE
         let text = wording::refusal(data_dir, &content, &directories, reason, &remedies);
         LocalError::NotServing(text)
     })?;
+    for id in plan.order.replicas() {
+        // The others could serve without this replica, but the user must choose between their messages.
+        refuse_if_last_copy(&ReadOnlyDisk, &layout::replica_dir(data_dir, id))
+            .map_err(|error| LocalError::NotServing(error.to_string()))?;
+    }
     for warning in wording::warnings(data_dir, &directories, &plan) {
         crate::say!("⚠ {warning}");
     }

@@ -28,6 +28,10 @@ pub(super) struct Stored {
     pub(super) last: u64,
     /// Each run and each recovery has a term of its own.
     pub(super) term: u64,
+    /// The term and the time of the last entry of each earlier term.
+    pub(super) earlier: Vec<(u64, u64)>,
+    /// Whether this is a backup that has run elsewhere, and not here since.
+    pub(super) has_run_elsewhere: bool,
     /// Whether the user has restored or recovered the directory since it last ran.
     pub(super) is_users_choice: bool,
     pub(super) cluster_id: String,
@@ -110,6 +114,8 @@ impl World {
             voters: (1..=self.listing.founders).collect(),
             last: 0,
             term: 0,
+            earlier: Vec::new(),
+            has_run_elsewhere: false,
             is_users_choice: false,
             cluster_id: cluster_id.to_owned(),
             directory_id: self.tick(),
@@ -158,6 +164,15 @@ impl World {
         }
     }
 
+    /// Lets `first` append an entry and crash, and `second` win the next term with the votes of the others, and do the same.
+    pub(super) fn crash_leaders(&mut self, first: NodeId, second: NodeId) {
+        let [lost_entry, term, entry] = [(); 3].map(|()| self.tick());
+        self.directories.get_mut(&first).unwrap().last = lost_entry;
+        let second = self.directories.get_mut(&second).unwrap();
+        second.begin_term(term);
+        second.last = entry;
+    }
+
     pub(super) fn lose_listing(&mut self) {
         self.listing = Listing::new(None, self.listing.founders.try_into().unwrap());
     }
@@ -171,9 +186,22 @@ impl World {
         stored.cluster = now;
         stored.cluster_id += &format!(".recovered-{now}");
         stored.voters = [stored.replica].into();
+        stored.begin_term(stored.term + 1);
         stored.last += 1;
-        stored.term += 1;
         stored.is_users_choice = true;
+        Some(())
+    }
+
+    /// Starts a copy of the whole cluster that the backup is from, and sends no message.
+    pub(super) fn start_backup(&mut self) -> Option<()> {
+        let (term, last) = (self.tick(), self.tick());
+        let backup = self
+            .backup
+            .as_mut()
+            .filter(|copy| !copy.has_run_elsewhere)?;
+        backup.begin_term(term);
+        backup.last = last;
+        backup.has_run_elsewhere = true;
         Some(())
     }
 
@@ -199,9 +227,13 @@ impl World {
 
     /// The log of the replica that wins the election, if one can. The `plan` must be prepared.
     pub(super) fn elect(&self, plan: &Plan) -> Option<Stored> {
-        let deferred = plan.order.deferred(|_| false);
+        self.elect_without(plan, &plan.order.deferred())
+    }
+
+    /// The same, while the `absent` replicas do not run.
+    pub(super) fn elect_without(&self, plan: &Plan, absent: &Ids) -> Option<Stored> {
         let mut started = self.started(plan);
-        started.retain(|stored| !deferred.contains(&stored.replica));
+        started.retain(|stored| !absent.contains(&stored.replica));
         let winners = started.iter().filter(|candidate| {
             let votes = started.iter().filter(|voter| {
                 candidate.voters.contains(&voter.replica) && voter.last <= candidate.last
@@ -232,7 +264,8 @@ impl World {
         let before_run = self.directories.clone();
         self.prepare(plan);
         let mut leader = self.elect(plan)?;
-        leader.term = self.tick();
+        leader.begin_term(self.tick());
+        leader.has_run_elsewhere = false;
         leader.is_users_choice = false;
         let mut running: Ids = self.started(plan).iter().map(|up| up.replica).collect();
         running.retain(|id| leader.voters.contains(id));
@@ -292,6 +325,11 @@ impl World {
 }
 
 impl Stored {
+    fn begin_term(&mut self, term: u64) {
+        self.earlier.push((self.term, self.last));
+        self.term = term;
+    }
+
     fn files(&self) -> Directory {
         let configuration = Configuration {
             voters: self.voters.iter().map(|id| (*id, String::new())).collect(),
@@ -306,6 +344,7 @@ impl Stored {
             }),
             log: Ok(LogEnd {
                 last: (self.term, self.last),
+                earlier: [&[(0, 0)], &self.earlier[..]].concat(),
                 current_term: self.term,
                 members: configuration.into(),
             }),

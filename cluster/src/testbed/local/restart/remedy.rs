@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::clusters::{self, Cluster};
+use super::clusters::{self, Cluster, Logs};
+use super::conflict::Conflict;
 use super::decision::{Listing, decide};
-use super::directory::{Directories, Directory};
+use super::directory::{Directories, Directory, LogEnd};
 use crate::raft::{LogIndex, NodeId, Term};
 
 /// A way to serve the messages of one cluster. No step deletes anything.
@@ -18,21 +19,60 @@ pub(super) struct Remedy {
     pub(super) recovered: Option<NodeId>,
 }
 
-/// Returns a remedy for each cluster that can serve its messages again. `recoverable` has the
-/// numbers of the directories that `telegraft recover` can open.
+/// Returns a remedy for each cluster, or side of a conflict, that can serve its messages again.
+/// `recoverable` has the numbers of the directories that `telegraft recover` can open.
 pub(super) fn find_all(
     listing: &Listing,
     directories: &Directories,
     recoverable: &[NodeId],
 ) -> Vec<Remedy> {
     let clusters = clusters::group(directories);
-    let mut remedies: Vec<Remedy> = clusters
-        .iter()
-        .filter_map(|cluster| find(listing, directories, recoverable, cluster))
-        .collect();
+    let mut remedies: Vec<Remedy> = Vec::new();
+    // A stack, so that each cluster's sides follow it.
+    let mut sides: Vec<Cluster> = clusters.into_iter().rev().collect();
+    while let Some(side) = sides.pop() {
+        if let Some(conflict) = Conflict::find(&newest_logs(&side)) {
+            // A log that ends before the conflict is on both sides.
+            sides.push(without(&side, |log| conflict.is_kept_by(log)));
+            sides.push(without(&side, |log| conflict.is_overwritten_by(log)));
+        } else if let Some(remedy) = find(listing, directories, recoverable, &side) {
+            if let Some(conflict) = unserved_log(&side, &remedy) {
+                sides.push(without(&side, |log| conflict.is_overwritten_by(log)));
+            }
+            if !remedies.contains(&remedy) {
+                remedies.push(remedy);
+            }
+        }
+    }
     // Those that need no recovery come first, because a recovery cannot be undone.
     remedies.sort_by_key(|remedy| remedy.recovered.is_some());
     remedies
+}
+
+fn without<'a>(cluster: &Cluster<'a>, is_left_out: impl Fn(&LogEnd) -> bool) -> Cluster<'a> {
+    let mut directories = cluster.directories.clone();
+    directories.retain(|_, directory| !directory.log.as_ref().is_ok_and(&is_left_out));
+    Cluster {
+        id: cluster.id,
+        directories,
+    }
+}
+
+/// The end of a log that the `remedy` does not serve, because the newest one conflicts with it. The
+/// user may want that log, if the newest one is a backup that was started.
+fn unserved_log(cluster: &Cluster, remedy: &Remedy) -> Option<Conflict> {
+    let log_of = |number| cluster.directories[number].log.as_ref().ok();
+    let kept = remedy.kept.values().filter_map(log_of);
+    let newest = kept.max_by_key(|log| log.last)?;
+    let mut logs = cluster.directories.keys().filter_map(log_of);
+    logs.find_map(|log| Conflict::between(log, newest))
+}
+
+fn newest_logs<'a>(cluster: &Cluster<'a>) -> Logs<'a> {
+    let copies = newest_copies(cluster).into_iter();
+    copies
+        .filter_map(|(id, number)| Some((id, cluster.directories[&number].log.as_ref().ok()?)))
+        .collect()
 }
 
 fn find(

@@ -1,5 +1,6 @@
 //! The warnings of a start, and the text of a refusal.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
@@ -7,6 +8,7 @@ use super::decision::{Loss, Plan, Refusal};
 use super::directory::{Directories, Directory};
 use super::remedy::Remedy;
 use crate::raft::NodeId;
+use crate::shell::quote;
 use crate::testbed::local::layout::replica_dir;
 
 /// The most entries of a data directory that a refusal names.
@@ -76,6 +78,22 @@ pub(super) fn superseded(data_dir: &Path, id: NodeId) -> String {
     )
 }
 
+/// Returns new lines with the choices after the replicas with the `newest` log have failed.
+pub(crate) fn newest_log_advice(data_dir: &Path, newest: &BTreeSet<NodeId>) -> String {
+    let remedy = Remedy {
+        kept: BTreeMap::new(),
+        moved_away: newest.clone(),
+        recovered: None,
+    };
+    format!(
+        "\nThe cluster does not start without the newest log, which is in {}. The other replicas may be older copies, and \
+         would overwrite its messages.\nRemove the cause, and start the cluster again. Or go on without that log, and \
+         keep it: it may hold acknowledged messages. For that, run these commands before the next start:\n  {}",
+        list(newest.iter().map(|id| format!("node-{id}"))),
+        commands(data_dir, &remedy).join("\n  ")
+    )
+}
+
 pub(super) fn refusal(
     data_dir: &Path,
     content: &[OsString],
@@ -107,8 +125,10 @@ pub(super) fn refusal(
              Otherwise start a new cluster with another --data-dir, or {RESTORE_ADVICE}"
         );
     }
-    if remedies.len() > 1 {
+    if remedies.len() > 1 && reason == Refusal::SeparateClusters {
         text += "\nChoose one cluster, because their messages cannot be merged.";
+    } else if remedies.len() > 1 {
+        text += "\nChoose one side, because their messages cannot be merged.";
     }
     for (choice, remedy) in (1..).zip(remedies) {
         let names = remedy.kept.values().map(|number| format!("node-{number}"));
@@ -117,7 +137,10 @@ pub(super) fn refusal(
             text += &format!("Choice {choice}: ");
         }
         if remedy.recovered.is_some() {
-            text += "If you cannot put back the other replicas' latest directories, recover from ";
+            text += match reason {
+                Refusal::Conflict => "Recover from ",
+                _ => "If you cannot put back the other replicas' latest directories, recover from ",
+            };
             text += &list(names);
             text += ". ⚠ Messages that it lacks are lost. Run:";
         } else {
@@ -152,6 +175,14 @@ fn reason_text(reason: Refusal) -> &'static str {
             "No majority of the voters has its latest data. Some directories are older copies, \
              which could elect a leader that lacks the newer messages:"
         }
+        Refusal::Conflict => {
+            "The log with the latest term would overwrite entries of other logs, which may be \
+             acknowledged messages. It may come from a backup that was started:"
+        }
+        Refusal::Denied => {
+            "This user may not read a directory, which may have the newest log. Correct its owner \
+             and modes, or go on without it:"
+        }
         Refusal::NoMajority => "No majority of the voters has its data:",
     }
 }
@@ -173,10 +204,13 @@ fn describe(data_dir: &Path, number: NodeId, directory: &Directory) -> String {
                 .owner()
                 .is_some_and(|id| !log.members.contains(id)) =>
         {
-            format!("{line} last index {}, not a member", log.last.1)
+            format!(
+                "{line} last index {} of term {}, not a member",
+                log.last.1, log.last.0
+            )
         }
-        Ok(log) => format!("{line} last index {}", log.last.1),
-        Err(error) => format!("{line} cannot be used: {error}"),
+        Ok(log) => format!("{line} last index {} of term {}", log.last.1, log.last.0),
+        Err(unusable) => format!("{line} cannot be used: {}", unusable.reason),
     }
 }
 
@@ -216,19 +250,6 @@ fn free_name(data_dir: &Path) -> PathBuf {
     let mut paths = (1..=u64::MAX).map(|number| data_dir.join(format!("unused-{number}")));
     let free = paths.find(|path| !path.exists());
     free.expect("no directory has that many entries")
-}
-
-/// Returns `path` as one word for a shell.
-fn quote(path: &Path) -> String {
-    let text = path.display().to_string();
-    if text
-        .chars()
-        .all(|char| char.is_ascii_alphanumeric() || "/._-".contains(char))
-    {
-        text
-    } else {
-        format!("'{}'", text.replace('\'', r"'\''"))
-    }
 }
 
 fn list(items: impl IntoIterator<Item = impl ToString>) -> String {
