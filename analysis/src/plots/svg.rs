@@ -53,9 +53,11 @@ pub(crate) fn svg(drawing: &Drawing, name: &str, title: &str, alt: &str) -> Stri
 
 /// Formats a coordinate in pixels of the plot, for example `12.3`.
 fn px(tenths: i32) -> String {
-    match tenths % 10 {
-        0 => (tenths / 10).to_string(),
-        _ => format!("{:.1}", f64::from(tenths) / TENTHS),
+    let sign = if tenths < 0 { "-" } else { "" };
+    let (whole, tenths) = (tenths.unsigned_abs() / 10, tenths.unsigned_abs() % 10);
+    match tenths {
+        0 => format!("{sign}{whole}"),
+        _ => format!("{sign}{whole}.{tenths}"),
     }
 }
 

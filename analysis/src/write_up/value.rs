@@ -63,6 +63,10 @@ pub(super) fn value(report: &Quotable, key: &str) -> Result<Content, Problem> {
         };
         all = vec![fit];
     }
+    // The error then lists the columns.
+    if all.iter().all(lacks_column) {
+        all.truncate(1);
+    }
     if let [only] = &all[..] {
         let columns = only
             .keyed

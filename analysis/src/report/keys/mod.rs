@@ -76,22 +76,24 @@ impl<'r> KeyedTable<'r> {
             configurations,
             ..
         } = self;
-        let has_setting = |row: usize, column: &str, wanted: &str| {
-            let cell = match table.position(column) {
-                Some(at) => table.rows[row][at].unmarked(),
-                None => configurations.cell(table, row, column),
-            };
-            let shown = normalized(&cell.shown());
-            normalized(wanted).split(", ").all(|wanted| {
-                shown.split(", ").any(|part| part == wanted)
-                    || configurations.has_label(table, row, wanted)
-            })
-        };
-        let fits = |row: &usize| {
-            let mut named = model.columns.iter().zip(row_key.split('/'));
-            named.all(|(column, wanted)| has_setting(*row, &column.key, wanted))
-        };
-        self.with_rows((0..table.rows.len()).filter(fits).collect())
+        let mut rows: Vec<usize> = (0..table.rows.len()).collect();
+        for (column, wanted) in model.columns.iter().zip(normalized(row_key).split('/')) {
+            let position = table.position(&column.key);
+            // Further settings may follow the value, as in `telegraft x3, 64 clients`.
+            let (value, labels) = wanted.split_once(", ").unwrap_or((wanted, ""));
+            rows.retain(|&row| {
+                let cell = match position {
+                    Some(at) => table.rows[row][at].unmarked(),
+                    None => configurations.cell(table, row, &column.key),
+                };
+                let shown = normalized(&cell.shown());
+                let is_shown = |part: &str| shown.split(", ").any(|other| other == part);
+                let has_label =
+                    |label| is_shown(label) || configurations.has_label(table, row, label);
+                is_shown(value) && labels.split_terminator(", ").all(has_label)
+            });
+        }
+        self.with_rows(rows)
     }
 
     fn with_rows(&self, rows: Vec<usize>) -> Option<Fit<'_>> {

@@ -142,6 +142,9 @@ fn without_checksums(key: &str) -> String {
 
 /// Returns `key` as it can be typed.
 pub(crate) fn normalized(key: &str) -> String {
+    if key.is_ascii() {
+        return key.trim().to_owned();
+    }
     let mut typed = String::with_capacity(key.len());
     for c in key.trim().chars() {
         match IN_ASCII.iter().find(|(sign, _)| *sign == c) {

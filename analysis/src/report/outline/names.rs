@@ -82,9 +82,11 @@ struct Candidate<'d> {
 }
 
 impl<'d> Candidate<'d> {
-    /// Returns the candidates of an experiment, the oldest first.
+    /// Returns the candidates of an experiment, the oldest first. A directory without runs gives no name to others.
     fn of_part(data: &'d Data, part: &Part) -> Vec<Self> {
         let sources = part.directories.iter().map(|at| &data.sources[*at]);
+        let has_runs = sources.clone().any(|source| source.runs > 0);
+        let sources = sources.filter(|source| source.runs > 0 || !has_runs);
         let mut all: Vec<Self> = sources
             .map(|source| Candidate::new(data, part, source))
             .collect();

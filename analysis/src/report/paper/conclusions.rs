@@ -5,6 +5,7 @@ use telegraft_formats::settings::Setting;
 use super::Results;
 use super::conditions::{delay_conclusion, placement_conclusion};
 use super::experiments::subsection::Experiment;
+use super::floats::named;
 use super::latency::{self, note_on_versions_headline};
 use super::latex::{itemize, prose};
 use super::speed::{clients, main_group};
@@ -14,7 +15,7 @@ use crate::groups::faults::has_unknown_outage;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference};
-use crate::lists::{capitalized, listed, present, text_if, uncapitalized};
+use crate::lists::{capitalized, grouped_by, listed, present, text_if, uncapitalized};
 use crate::number::{percent_off, sig3};
 use crate::report::document::{Text, doubts};
 use crate::report::sections::finding::{Finding, Form, Marks};
@@ -130,11 +131,20 @@ impl Rule {
                     return None;
                 }
             }
-            let section = format!(" (Section~{})", experiment.reference());
-            Some(item(&conclusion, &text_if(experiments.len() > 1, section)))
+            Some((conclusion, experiment.reference()))
         };
         let on_main_system = experiments.iter().filter(|one| one.is_on_main_system());
-        on_main_system.filter_map(of_experiment).collect()
+        let drawn = on_main_system.filter_map(of_experiment);
+        let with_sections = |same: &Vec<(Conclusion, String)>| {
+            let references: Vec<String> = same.iter().map(|(_, section)| section.clone()).collect();
+            let sections = named("Section", &references).filter(|_| experiments.len() > 1);
+            item(
+                &same[0].0,
+                &sections.map_or_default(|sections| format!(" ({sections})")),
+            )
+        };
+        let equal = grouped_by(drawn, |(conclusion, _)| item(conclusion, ""));
+        equal.iter().map(with_sections).collect()
     }
 }
 

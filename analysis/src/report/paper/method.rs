@@ -28,10 +28,14 @@ pub(super) fn threats(
 ) -> String {
     let mut parts = Vec::new();
     if !questions.directories.is_empty() {
-        let title = match &questions.context.data.runs[..] {
-            [only] if only.is_stress() => "The stress run",
-            runs if runs.iter().all(Run::is_stress) => "The stress runs",
-            _ => "The answers to the questions",
+        let data = questions.context.data;
+        let title = match &data.runs[..] {
+            runs if !runs.iter().all(Run::is_stress) => "The answers to the questions",
+            _ if data.sources.iter().any(|source| source.runs == 0) => {
+                "The results without a benchmark"
+            }
+            [_] => "The stress run",
+            _ => "The stress runs",
         };
         parts.push((title.to_owned(), String::new(), &questions.context));
     }

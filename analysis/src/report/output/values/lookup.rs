@@ -3,6 +3,7 @@
 //! TeX resolves nothing. Each row gets the spellings of its key that the resolver of write-ups leads to
 //! this row alone, and `lookup.tex` looks them up.
 
+use std::collections::HashMap;
 use std::fmt::Write as _;
 
 use rayon::prelude::*;
@@ -38,10 +39,14 @@ pub(super) fn definitions(reports: &[OwnReport]) -> String {
             )
         });
         let keyed: Vec<KeyedTable<'_>> = keyed.collect();
-        keyed
-            .iter()
-            .map(|one| table(one, &keyed))
-            .collect::<String>()
+        // Many experiments have the same keys, and each is looked up only once.
+        let mut known: HashMap<String, bool> = HashMap::new();
+        let mut needs_name = |key: &String| {
+            let fits_several = || keyed.len() > 1 && keys::fits(&keyed, key).nth(1).is_some();
+            *known.entry(key.clone()).or_insert_with(fits_several)
+        };
+        let tables = keyed.iter().map(|one| table(one, &mut needs_name));
+        tables.collect::<String>()
     });
     let replacement = |(sign, ascii): (char, &str)| {
         format!("  \\str_replace_all:Nnn \\l__telegraft_key_str {{ {sign} }} {{ {ascii} }}\n")
@@ -58,8 +63,8 @@ fn is_covered(table: &Table) -> bool {
         .is_some_and(|column| column.key != "run")
 }
 
-/// Defines the cells of a table. `same_name` also has the other experiments' tables of its name.
-fn table(keyed: &KeyedTable<'_>, same_name: &[KeyedTable<'_>]) -> String {
+/// Defines the cells of a table. `needs_name` says whether a key fits another experiment too.
+fn table(keyed: &KeyedTable<'_>, mut needs_name: impl FnMut(&String) -> bool) -> String {
     let columns: Vec<(String, &KeyedColumn)> = (keyed.columns.iter())
         .filter_map(|column| Some((typed(&column.key)?, column)))
         .collect();
@@ -70,10 +75,11 @@ fn table(keyed: &KeyedTable<'_>, same_name: &[KeyedTable<'_>]) -> String {
         braced(columns.iter().map(|(key, _)| key.clone()))
     );
     for row in 0..keyed.table.rows.len() {
-        let needs_name =
-            |key: &String| same_name.len() > 1 && keys::fits(same_name, key).nth(1).is_some();
-        let (with_name, without_name): (Vec<String>, Vec<String>) =
-            keyed.rows.spellings(row).into_iter().partition(needs_name);
+        let (with_name, without_name): (Vec<String>, Vec<String>) = keyed
+            .rows
+            .spellings(row)
+            .into_iter()
+            .partition(&mut needs_name);
         let [without_name, with_name] =
             [without_name, with_name].map(|keys| braced(keys.iter().filter_map(|key| typed(key))));
         let quotes = columns

@@ -50,7 +50,7 @@ impl Stated {
         *figure = figure.clone().with_set_up(self.beyond(&figure.set_up));
     }
 
-    fn shortened(&self, text: &Text) -> Text {
+    pub(super) fn shortened(&self, text: &Text) -> Text {
         without(text, &self.sentences)
     }
 }

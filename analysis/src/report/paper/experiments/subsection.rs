@@ -88,7 +88,7 @@ impl<'r> Experiment<'r> {
 
     /// Lets the file of its finding list the macros of the numbers in it.
     pub(in crate::report::paper) fn list_macros(&mut self, values: &Values<'_>) {
-        self.quoted_macros = text_if(!self.is_suite, values.quoted_macros());
+        self.quoted_macros = values.quoted_macros();
     }
 
     pub(in crate::report::paper) fn context(&self) -> &Context<'_> {
@@ -210,27 +210,15 @@ impl<'r> Experiment<'r> {
         let directory = &self.name.id;
         let lead_tables: Vec<_> = lead(&self.pieces.tables).collect();
         let lead_figures: Vec<_> = lead(&self.pieces.figures).collect();
-        let finding = self.findings_in(Form::Full, &[]);
-        let mut caveats = distinct(lead_tables.iter().flat_map(|table| table.caveats.clone()));
         let shared = shared_notes(&lead_tables, &lead_figures);
-        caveats.extend(
-            shared
-                .iter()
-                .filter(|note| !finding.contains(*note))
-                .cloned(),
-        );
-        let caveats = distinct(caveats);
-        let notes = lead_tables.iter().flat_map(|table| table.value_notes());
-        let notes = notes
-            .filter(|note| !note.text().is_marked())
-            .map(|note| note.sentence());
+        let caveats = lead_tables.iter().flat_map(|table| table.caveats.clone());
+        let caveats = distinct(caveats.chain(shared.clone()));
         let mut stated = self.stated.clone();
-        stated
-            .sentences
-            .extend(notes.filter(|note| finding.contains(note) || caveats.contains(note)));
+        stated.sentences.extend(shared);
+        let finding = stated.shortened(&Text::plain(self.findings_in(Form::Full, &[])));
         let finding = format!(
             "{}{}\n\n{}",
-            prose(&Text::plain(finding)),
+            prose(&finding),
             self.references(),
             self.quoted_macros
         );
