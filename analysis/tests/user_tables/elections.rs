@@ -8,11 +8,11 @@ fn terms_and_counts_of_failures_are_measured_unless_an_option_names_them() {
     let dir = tempfile::tempdir().unwrap();
     for (name, [a, b, c, d], is_marked) in [
         ("term", [2, 3, 4, 5], false),
-        ("new_term", [2, 2, 4, 4], false),
+        ("new_term", [2, 2, 3, 4], false),
         ("epoch", [1, 2, 4, 8], false),
         ("view_number", [0, 0, 0, 1], false),
         ("timeouts", [6, 4, 2, 0], true),
-        ("timeouts", [2, 2, 4, 4], true),
+        ("timeouts", [2, 2, 2, 4], true),
         ("failures", [1, 2, 3, 4], true),
     ] {
         let lines = format!("trial,{name},tps 1,{a},91 2,{b},83 3,{c},77 4,{d},69");
@@ -23,6 +23,27 @@ fn terms_and_counts_of_failures_are_measured_unless_an_option_names_them() {
         let split = table(&trials, name, "", "throughput");
         assert!(split.len() > 1, "{lines}");
         assert_eq!(are_flagged(&split).last(), Some(&is_marked), "{lines}");
+    }
+}
+
+#[test]
+fn a_count_that_splits_the_rows_into_equal_parts_is_a_sweep() {
+    let dir = tempfile::tempdir().unwrap();
+    for (name, [a, b, c]) in [
+        ("epoch", [10, 50, 100]),
+        ("failed", [0, 1, 2]),
+        ("dropped", [0, 5, 10]),
+    ] {
+        for lines in [
+            format!("{name},tps {a},91 {a},83 {b},77 {b},69 {c},97 {c},93"),
+            format!("run,{name},tps 1,{a},91 2,{b},77 3,{c},97 4,{a},83 5,{b},69 6,{c},93"),
+        ] {
+            assert_eq!(
+                rates(&query(&write(dir.path(), &lines))),
+                "87 73 95",
+                "{lines}"
+            );
+        }
     }
 }
 

@@ -45,6 +45,7 @@ fn any_other_zero_is_a_measurement() {
         ),
         ("nodes,tps,p99_ms 3,90,36 5,0,0", "ops_per_s", "90 0"),
         ("run,p50_ms 1,3 2,0 3,0 4,1", "p50_ms", "1"),
+        ("run,latency_ms 1,310 2,0 3,294 4,0", "latency_ms", "151"),
         ("run,latency_ms 1,0 2,0 3,0 4,400", "latency_ms", "100"),
     ] {
         let rows = table(&query(&write(dir.path(), lines)), "", "", "");

@@ -62,6 +62,7 @@ fn a_rate_is_never_offered_as_a_latency() {
         "MB_sec",
         "rows_s",
         "tok_s",
+        "tx_s",
         "avg_tok_s",
         "speed_s",
         "ops_ms",
@@ -79,6 +80,16 @@ fn a_rate_is_never_offered_as_a_latency() {
     ] {
         let text = report(&format!("clients,tps,{name}\n1,90,31.3\n4,80,77.1\n")).unwrap();
         assert_eq!(text.contains("--columns latency="), is_offered, "{name}");
+    }
+}
+
+#[test]
+fn the_mean_time_of_one_operation_is_a_latency() {
+    let dir = tempfile::tempdir().unwrap();
+    for item in ["tx", "txn", "msg"] {
+        let path = trials::write(dir.path(), &format!("system,mean_{item}_s a,0.11 b,0.23"));
+        let rows = table(&query(&path), "", "", "");
+        assert_eq!(trials::column(&rows, &format!("mean_{item}_ms")), "110 230");
     }
 }
 

@@ -1,6 +1,6 @@
 //! Totals and merged cells are neither runs nor labels, and a label that sounds like a total stays.
 
-use super::trials::{as_log, column, rates, refusal, write};
+use super::trials::{as_log, column, following, rates, refusal, write};
 use crate::query::{query, table};
 
 #[test]
@@ -30,6 +30,20 @@ fn merged_cells_are_refused_with_their_lines() {
 }
 
 #[test]
+fn only_the_option_in_the_error_accepts_cells_that_look_merged() {
+    let dir = tempfile::tempdir().unwrap();
+    let faults = query(&write(dir.path(), "fault,tps kill,50 ,90 pause,70 ,92"));
+    assert_eq!(rates(&following(&faults, "label")), "50 91 70");
+    for lines in [
+        "run,system,nodes,tps 1,a,3,90 1,,5,80 1,b,3,20 1,,5,10 2,a,3,91 2,,5,81 2,b,3,21 2,,5,11",
+        "run,system,nodes,tps 1,a,3,90 2,,5,80 3,b,3,20 4,,5,10 5,a,3,91 6,,5,81 7,b,3,21 8,,5,11",
+    ] {
+        let message = refusal(&query(&write(dir.path(), lines)));
+        assert!(message.contains("merged cells"), "{message}");
+    }
+}
+
+#[test]
 fn an_empty_cell_can_be_a_label() {
     let dir = tempfile::tempdir().unwrap();
     for (lines, expected) in [
@@ -39,6 +53,10 @@ fn an_empty_cell_can_be_a_label() {
             "40 50 80 90",
         ),
         ("fault,tps ,90 kill,50 ,92 pause,70 ,94", "50 70 92"),
+        (
+            "fault,run,tps kill,1,50 ,1,90 pause,1,70 ,2,92 kill,2,52 ,3,94 pause,2,72",
+            "51 71 92",
+        ),
         ("fault,tps kill,50 kill,52 ,90 pause,70 ,92", "51 70 91"),
     ] {
         let found = rates(&query(&write(dir.path(), lines)));
@@ -62,6 +80,7 @@ fn a_configuration_that_is_named_like_a_total_stays() {
             "order,tps,p99_ms causal,900,4 fifo,950,3 total,400,9",
             "900 950 400",
         ),
+        ("run,notes,tps 1,,90 2,,80 3,average,40", "70"),
         // Only one of the three trials happens to equal the mean of the others.
         (
             "load,tps low,500 average,1000 average,1030 average,1060 high,1500",
@@ -77,6 +96,16 @@ fn a_configuration_that_is_named_like_a_total_stays() {
             expected,
             "{lines}"
         );
+    }
+}
+
+#[test]
+fn small_decimals_are_compared_with_their_own_precision() {
+    let dir = tempfile::tempdir().unwrap();
+    let points = "query;p50_s count;0.11 max;0.13 filter;0.15 sum;0.52 average;0.74";
+    for lines in [points.to_owned(), points.replace('.', ",")] {
+        let rows = table(&query(&write(dir.path(), &lines)), "", "", "");
+        assert_eq!(column(&rows, "p50_ms"), "110 130 150 520 740", "{lines}");
     }
 }
 
@@ -98,6 +127,11 @@ fn a_row_that_sums_up_its_group_is_skipped() {
             "way,op,tps a,get,90 b,get,60 a,put,70 b,put,40 a,mean,80 b,mean,50",
             "90 70 60 40",
         ),
+        ("way,tps a,1000 b,480 c,20 Total,1497", "1000 480 20"),
+        ("way,tps a,1000 b,1100 c,1250 mean,1112", "1000 1100 1250"),
+        ("comment,tps cold,80 ,90 ,100 average,95", "90"),
+        ("way,zork,tps a,,80 a,,90 a,total,150", "85"),
+        ("way,tps,p99_ms a,90,2.1 b,80,2.5 Average,85,2.5", "90 80"),
         // The requests overlap in time, so their rates do not add up.
         (
             "Label,#Samples,Throughput,p99_ms a,50,90,4 b,70,80,9 TOTAL,120,151,8",

@@ -204,13 +204,23 @@ impl Column {
         self.meaning.is_outcome() || self.is_labelled_errors
     }
 
-    /// Whether a column of errors may describe the faults that the experiment has injected, as
-    /// `node_failures` and `fail_pct` may. A count such as `timeouts` is always measured.
+    /// Whether a column of errors may describe the faults that the experiment has injected.
     pub(super) fn may_have_injected_faults(&self) -> bool {
+        self.meaning == Meaning::Errors && self.basis == Basis::ByName
+    }
+
+    /// Whether the column is a measured count, such as `term` or `timeouts`. It may be a planned
+    /// sweep instead if its values are all in equally many rows, and in several.
+    pub(super) fn is_measured_count(&self) -> bool {
         let words = self.words();
-        self.meaning == Meaning::Errors
-            && self.basis == Basis::ByName
-            && (words.has("failures") || words.is_share())
+        // `node_failures` and `fail_pct` are often injected.
+        let counts_errors =
+            self.meaning == Meaning::Errors && !words.has("failures") && !words.is_share();
+        let has_equal_parts = || {
+            let sizes = self.frequencies();
+            sizes.len() > 1 && sizes.iter().all(|size| *size == sizes[0] && *size > 1)
+        };
+        (counts_errors || words.is_election_number()) && !has_equal_parts()
     }
 
     /// Whether two rows differ in this column.

@@ -135,8 +135,9 @@ pub(super) enum Refusal {
     #[error("no run has a result: each has failed, or is not selected")]
     NoResult,
     #[error(
-        "column {0:?} seems to have merged cells, which a spreadsheet saves as empty ones: lines {lines}. Fill each with its label, or with a word such as none if it has no label",
-        lines = list_lines(.1)
+        "column {0:?} seems to have merged cells, which a spreadsheet saves as empty ones: lines {lines}. Fill each with its label. If an empty cell is a value of its own, such as a baseline, add {option}",
+        lines = list_lines(.1),
+        option = option(Meaning::Label, .0)
     )]
     MergedCells(String, Vec<Line>),
     #[error("{0}")]

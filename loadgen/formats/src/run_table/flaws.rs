@@ -96,8 +96,8 @@ fn runs_of_zeros(columns: &[Column], rows: &[usize]) -> Vec<usize> {
                 && (has_rate
                     || units_in_last_digit(&latency.texts[*row]) >= MIN_UNITS_FAR_FROM_ZERO)
         };
-        // A downtime that is 0 in most trials is measured.
-        let are_enough = has_rate || known.len() >= zeros.len();
+        // A downtime that is 0 in half of the trials or more is measured.
+        let are_enough = has_rate || known.len() > zeros.len();
         !known.is_empty() && are_enough && known.iter().all(is_far)
     };
     let latencies = having(columns, Meaning::is_latency);

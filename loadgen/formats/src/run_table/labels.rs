@@ -12,7 +12,8 @@
 //! 5. A column that changes only where the settings do is a label too, because it is confounded
 //!    with them.
 //!
-//! The number of an election, such as `term`, is measured, unless the trials start again with it.
+//! The number of an election, such as `term`, is measured, unless the trials start again with it,
+//! or it splits the rows into equal parts.
 
 use super::cells::{UNNAMED, is_number};
 use super::column::{Basis, Column, groups, groups_by, having, positions};
@@ -56,8 +57,12 @@ pub(super) fn find(columns: &mut [Column]) -> Result<(), Refusal> {
     let has_trial_numbers = columns.iter().any(is_restarting_trial_number);
     // Numbers that start again for each `epoch` show that it is a setting.
     if !has_trial_numbers {
+        let configurations = groups_by(columns, Meaning::is_setting);
         candidates.retain(|candidate| {
-            candidate.is_text || !columns[candidate.position].words().is_election_number()
+            let column = &columns[candidate.position];
+            candidate.is_text
+                || !column.is_measured_count()
+                || splits_evenly(column, &configurations)
         });
     }
     let guessed_value_counts = label_distinguishing_columns(columns, &candidates)?;

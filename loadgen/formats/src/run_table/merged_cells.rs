@@ -5,12 +5,20 @@ use std::collections::HashSet;
 
 use super::column::{Column, groups, having};
 use super::error::Refusal;
+use super::labels::is_restarting_trial_number;
 use super::names::Meaning;
 
 /// Refuses the first column that `is_candidate` and looks merged.
-pub(super) fn refuse(columns: &[Column], is_candidate: fn(&Column) -> bool) -> Result<(), Refusal> {
+pub(super) fn refuse(
+    columns: &[Column],
+    is_candidate: impl Fn(&Column) -> bool,
+) -> Result<(), Refusal> {
     let mut candidates = columns.iter().filter(|column| is_candidate(column));
-    let is_merged = |column: &&Column| looks_merged(column) && !has_baselines(column, columns);
+    let is_merged = |column: &&Column| {
+        looks_merged(column)
+            && !has_baselines(column, columns)
+            && !has_interleaved_trials(column, columns)
+    };
     let Some(column) = candidates.find(is_merged) else {
         return Ok(());
     };
@@ -41,6 +49,18 @@ fn looks_merged(column: &Column) -> bool {
         }
     }
     labels_above_gaps.len() > 1
+}
+
+/// Whether a label returns with a new trial number, and no trial occurs twice. The empty cells of
+/// merged labels would repeat each other's trials.
+fn has_interleaved_trials(column: &Column, columns: &[Column]) -> bool {
+    let row_count = column.texts.len();
+    let group_by =
+        |is_key: fn(Meaning) -> bool| groups(row_count, having(columns, is_key).chain([column]));
+    let returns = |rows: &Vec<usize>| rows.len() > 1 && !column.texts[rows[0]].is_empty();
+    columns.iter().any(is_restarting_trial_number)
+        && group_by(Meaning::is_setting).iter().any(returns)
+        && group_by(Meaning::identifies_run).len() == row_count
 }
 
 /// Whether the other settings keep each label and the empty cells below it apart from all other

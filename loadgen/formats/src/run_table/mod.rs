@@ -335,7 +335,11 @@ fn read_trials(
         return Err(Refusal::NoRows);
     }
     labels::find(&mut columns)?;
-    merged_cells::refuse(&columns, |column| column.meaning.is_setting())?;
+    merged_cells::refuse(&columns, |column| {
+        let is_users_label = choices.explicit_meaning(&column.name) == Some(Meaning::Label)
+            && !choices.is_default(&column.name);
+        column.meaning.is_setting() && !is_users_label
+    })?;
     // Refuse the wrong kind of file first, so that the user does not fix its cells in vain.
     if choices.each_row.is_none() {
         refuse_request_log(&columns)?;

@@ -269,10 +269,16 @@ impl Words {
 
     /// Whether a name with a unit of time may be that of a rate, as `read_mib_s` and `ops/ms` are.
     pub(super) fn may_be_rate(&self) -> bool {
+        // `mean_tx_s` is the time of one operation, as `mean_op_s` is.
+        let has_statistic = self.has(MEANS) || self.has(MEDIANS) || self.percentile().is_some();
+        let is_timed =
+            |item: &str| has_statistic && list_contains(OPERATIONS, item) && !self.is_rate();
         let is_divided = |[amount, time]: &[String; 2]| match unit(time) {
             Some(Unit::S) => {
                 let is_plural = amount.ends_with('s') && !amount.ends_with("ss");
-                is_plural || list_contains(SCALES, amount) || list_contains(ITEMS, amount)
+                is_plural
+                    || list_contains(SCALES, amount)
+                    || list_contains(ITEMS, amount) && !is_timed(amount)
             }
             Some(_) => list_contains("per ops", amount),
             None => false,

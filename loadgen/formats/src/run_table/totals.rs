@@ -10,7 +10,7 @@ use super::choices::Choices;
 use super::column::Column;
 use super::long_form;
 use super::names::{Meaning, Words, list_contains};
-use crate::csv_reader::number::real;
+use crate::csv_reader::number::{real, required_mark};
 
 /// Words for a row that sums up other rows.
 const TOTALS: [&str; 9] = [
@@ -25,6 +25,10 @@ const FINAL_TOTALS: &str = "aggregated overall";
 
 /// The most rows with one word whose values are compared with those of their groups.
 const MAX_COMPARED_ROWS: usize = 20;
+
+/// The fraction by which a total may miss the sum of its parts, as rates over unequal times do.
+/// Means get no such tolerance, because a configuration named `average` often lies near the mean.
+const SUM_TOLERANCE: f64 = 0.01;
 
 /// Whether a cell has a word for a total. In a `metric,value` table, `mean` is a metric instead.
 pub(super) fn has_total_word(cell: &str, is_long_form: bool) -> bool {
@@ -109,9 +113,11 @@ fn find(
     for ((position, word), rows) in rows_by_word {
         // One of several trials may equal a mean by chance, so all rows with a word share the verdict.
         let compared = &rows[..rows.len().min(MAX_COMPARED_ROWS)];
-        let evident = compared
-            .iter()
-            .filter(|row| file.lacks_identity(**row, position) || file.sums_up_a_group(**row));
+        let evident = compared.iter().filter(|row| {
+            file.lacks_identity(**row, position)
+                || file.is_remark(**row, position)
+                || file.sums_up_a_group(**row)
+        });
         if Words::split(&word).has(SURE_TOTALS) || 2 * evident.count() >= compared.len() {
             totals.extend(rows);
         }
@@ -184,6 +190,16 @@ impl File<'_> {
             })
     }
 
+    /// Whether a row has no trial number, and its word stands in a column that names no
+    /// configurations: one of notes, or one that is empty in all runs.
+    fn is_remark(&self, row: usize, word_position: usize) -> bool {
+        let is_numbered = zip(self.columns, &self.roles)
+            .any(|(column, role)| *role == Role::Trial && begins_number(&column.texts[row]));
+        let column = &self.columns[word_position];
+        let is_empty = self.runs.iter().all(|run| column.texts[*run].is_empty());
+        !is_numbered && !self.runs.is_empty() && (is_empty || column.words().is_incidental(true))
+    }
+
     /// Compares a row with all runs, with the block above it, with the runs that share its labels,
     /// and with all rows above it, of which some may be a configuration named `average`.
     fn sums_up_a_group(&self, row: usize) -> bool {
@@ -214,7 +230,7 @@ impl File<'_> {
     }
 
     /// A total may have sums beside maxima and pooled percentiles, so one sum is enough. A single
-    /// mean is more likely to be chance.
+    /// mean is more likely to be chance, so all metrics must be means, or maxima beside a mean.
     fn sums_up(&self, row: usize, group: &[usize], mark: char) -> bool {
         let mut are_averages = Vec::new();
         for (column, role) in zip(self.columns, &self.roles) {
@@ -226,12 +242,23 @@ impl File<'_> {
             let Some(own) = read(&row).filter(|_| !parts.is_empty()) else {
                 continue;
             };
-            if parts.len() > 1 && own.value > 0.0 && own.may_equal(Rounded::sum(&parts)) {
+            let mut sum = Rounded::sum(&parts);
+            sum.error = sum.error.max(sum.value * SUM_TOLERANCE);
+            if parts.len() > 1 && own.value > 0.0 && own.may_equal(sum) {
                 return true;
             }
             if *role == Role::Metric {
-                let averages = [Rounded::mean(&parts), Rounded::median(parts)];
-                are_averages.push(averages.into_iter().any(|average| own.may_equal(average)));
+                let maximum = parts
+                    .iter()
+                    .max_by(|one, other| one.value.total_cmp(&other.value));
+                let is_maximum = maximum.is_some_and(|maximum| own.may_equal(*maximum));
+                // `average` may lie halfway between `low` and `high` on a logarithmic scale.
+                let is_average = parts.len() > 2 && own.may_equal(Rounded::geometric_mean(&parts))
+                    || own.may_equal(Rounded::mean(&parts))
+                    || own.may_equal(Rounded::median(parts));
+                if is_average || !is_maximum {
+                    are_averages.push(is_average);
+                }
             }
         }
         !are_averages.is_empty() && !are_averages.contains(&false)
@@ -250,6 +277,8 @@ impl Rounded {
         let number = cell.trim_end_matches(char::is_alphabetic).trim_end();
         let value = real(number, Some(mark)).ok()?;
         let (digits, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
+        // `mark` decides only a number that can be read in two ways.
+        let mark = required_mark(digits).unwrap_or(mark);
         let decimals = digits.split_once(mark).map_or(0, |(_, rest)| rest.len());
         let step = 10_f64.powf(exponent.parse::<f64>().ok()? - decimals as f64);
         // Floating point adds an error of its own.
@@ -269,6 +298,20 @@ impl Rounded {
         Rounded {
             value: sum.value / parts.len() as f64,
             error: sum.error / parts.len() as f64,
+        }
+    }
+
+    /// The result equals no number unless all parts are above 0.
+    fn geometric_mean(parts: &[Rounded]) -> Rounded {
+        let logarithm = |part: &Rounded| Rounded {
+            value: part.value.ln(),
+            error: part.error / part.value,
+        };
+        let mean = Rounded::mean(&parts.iter().map(logarithm).collect::<Vec<_>>());
+        let value = mean.value.exp();
+        Rounded {
+            value,
+            error: value * mean.error,
         }
     }
 

@@ -251,7 +251,7 @@ fn may_be_setting(column: &Column) -> bool {
     (column.is_other_metric() || column.may_have_injected_faults() && !column.has_text())
         && !words.is_metric_name()
         && !words.is_clock()
-        && !words.is_election_number()
+        && !column.is_measured_count()
 }
 
 /// How often each text occurs in one configuration.
