@@ -66,8 +66,16 @@ impl Table {
     /// Like [`Table::latex`], for the paper: with all columns that have a value, on a page with one
     /// column and small margins.
     pub(crate) fn latex_on_wide_page(&self) -> String {
-        let shown = self.clone().without_blanks();
-        shown.map_or(String::new(), |table| table.typeset(Space::WidePage).file())
+        let Some(table) = self.clone().without_blanks() else {
+            return String::new();
+        };
+        // A thesis may have a narrower page, on which only a wider table needs to be rotated.
+        let narrow = table.typeset(Space::Page);
+        let wraps = narrow.layout.width_fractions.iter().any(Option::is_some);
+        if narrow.layout.space == Space::Page && !wraps {
+            return narrow.file();
+        }
+        table.typeset(Space::WidePage).file()
     }
 
     /// Typesets the table for the `narrowest` space, or a wider one if it does not fit.
