@@ -106,7 +106,8 @@ pub(super) async fn recorded_builds(
         let build = blocking(
             move || match record.and_then(|record| record.program_files) {
                 Some(files) => Build::recorded(file, &files, hash),
-                None => Build::with_hash(file, hash),
+                // Only another version of Telegraft records no files, and a resume refuses that first.
+                None => Err(Change::Unknown),
             },
         );
         builds.insert(system, build.await);

@@ -140,11 +140,12 @@ impl PreparedSuite {
     }
 }
 
-/// Checks that a stress run would test the build of the earlier runs.
+/// Checks that a stress run of a user's program would test the build of the earlier runs. The build
+/// that is kept for Telegraft is the baseline, which no stress run uses.
 async fn check_build(run: &StressRun, context: &JobContext) -> Result<(), JobError> {
     let earlier = lock(&context.builds)
         .iter()
-        .find(|(system, _)| system.name() == run.system)
+        .find(|(system, _)| system.file().is_some() && system.name() == run.system)
         .map(|(_, build)| build.clone());
     if let Some(mut build) = earlier
         && let Err(change) = blocking(move || build.verify()).await

@@ -4,7 +4,6 @@
 
 mod search;
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Read as _};
@@ -15,10 +14,6 @@ use std::time::SystemTime;
 use telegraft_formats::systems::SystemFile;
 use telegraft_formats::workload::printable;
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
-
-/// The most files that a command is assumed to write at each start. Each doubles the number of hashes
-/// that [`Build::with_hash`] accepts.
-const MAX_REWRITTEN_FILES: usize = 8;
 
 /// The metadata that changes when a file is written or replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,11 +41,7 @@ pub(super) struct ProgramFiles(BTreeMap<PathBuf, Stamp>);
 
 impl ProgramFiles {
     pub(super) fn find(program: &SystemFile) -> ProgramFiles {
-        ProgramFiles::stamp(search::all_files(program))
-    }
-
-    fn stamp(paths: BTreeSet<PathBuf>) -> ProgramFiles {
-        let stamped = paths
+        let stamped = search::all_files(program)
             .into_iter()
             .filter_map(|path| Stamp::read(&path).map(|stamp| (path, stamp)));
         ProgramFiles(stamped.collect())
@@ -185,25 +176,6 @@ impl Build {
         }
         Ok(Build { hash, ..build })
     }
-
-    /// Like [`recorded`](Self::recorded), for results of 0.2.0. These have only the sum over the
-    /// files that the command names and does not write. Only a start shows which it writes, so any
-    /// of the newest files may be left out.
-    pub(super) fn with_hash(program: &SystemFile, hash: u32) -> Result<Build, Change> {
-        let whole = Build::first(ProgramFiles::stamp(search::named_files(program)));
-        let mut newest: Vec<_> = whole.files.iter().collect();
-        newest.sort_by_key(|(_, file)| Reverse(file.stamp.map(|stamp| stamp.modified)));
-        let mut candidates = vec![whole.clone()];
-        for (path, file) in newest.into_iter().take(MAX_REWRITTEN_FILES) {
-            for mut without in candidates.clone() {
-                without.files.remove(path);
-                without.hash = without.hash.wrapping_sub(file.short_hash());
-                candidates.push(without);
-            }
-        }
-        let found = candidates.into_iter().find(|build| build.hash == hash);
-        found.ok_or(Change::Unknown)
-    }
 }
 
 /// Identifies a file of a program, wherever the program and its interpreter are. It is a hash,
@@ -325,19 +297,6 @@ mod tests {
         assert_eq!(resume(), Err(Change::File(module.clone())));
         fs::remove_file(module).unwrap();
         assert_eq!(resume(), Err(Change::Unknown));
-    }
-
-    #[test]
-    fn an_old_hash_covers_only_the_named_files_that_the_command_does_not_write() {
-        let directory = tempfile::tempdir().unwrap();
-        let program = program(directory.path(), &["./start.py", "app.jar"]);
-        write(&program, "start.py", "import raft");
-        write(&program, "raft.py", "a module");
-        write(&program, "app.jar", "compiled during the start");
-        let hash = (xxh3_64(b"import raft") >> 32) as u32;
-        assert!(Build::with_hash(&program, hash).is_ok());
-        write(&program, "start.py", "newer");
-        assert!(Build::with_hash(&program, hash).is_err());
     }
 
     #[test]

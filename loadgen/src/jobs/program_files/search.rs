@@ -53,7 +53,7 @@ pub(super) fn executable(program: &SystemFile) -> Option<PathBuf> {
 }
 
 /// Returns the executable, and the files with code that the arguments name.
-pub(super) fn named_files(program: &SystemFile) -> BTreeSet<PathBuf> {
+fn named_files(program: &SystemFile) -> BTreeSet<PathBuf> {
     let mut files: BTreeSet<PathBuf> = executable(program).into_iter().collect();
     for (position, word) in program.command.iter().enumerate().skip(1) {
         let names = word.split(SEPARATORS).chain([word.as_str()]);

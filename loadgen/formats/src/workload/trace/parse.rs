@@ -167,7 +167,7 @@ impl ParsedRows {
     fn check_columns(&mut self, selection: &Selection) -> Result<(), LineError> {
         let mut problems = Vec::new();
         if let Some((_, name)) = &self.superseded_time {
-            let agree = self.two_clocks.as_ref().map(TwoClocks::agree);
+            let agree = self.two_clocks.as_ref().and_then(TwoClocks::agree);
             if agree == Some(false) {
                 problems.push(ColumnProblem::TwoClocks(name.clone()));
             }
@@ -339,6 +339,9 @@ mod tests {
         assert!(found[0].starts_with("a quote in line 2 "), "{found:?}");
     }
 
+    /// Returns a cell of the row with this number.
+    type Cell = fn(usize) -> String;
+
     /// Reads 40 rows with the options of `--columns`.
     fn read_rows(
         header: &str,
@@ -380,8 +383,28 @@ mod tests {
     }
 
     #[test]
+    fn a_header_may_have_a_date_or_a_number() {
+        for separator in [",", ";", "\t"] {
+            let row = |n| format!("{},r,hi,", time_and_user(n)).replace(',', separator);
+            let read = |header: &str, columns| {
+                let read = read_rows(&header.replace(',', separator), row, columns);
+                read.map(|trace| trace.steps.len())
+            };
+            assert_eq!(read("timestamp,user,room,text,2026-03-01", ""), Ok(40));
+            assert_eq!(read("sent,user,room,text,1", ""), Ok(40));
+            let header = "created_at,user,room,text,1";
+            assert_eq!(read(header, "time=created_at"), Ok(40));
+            let error = read(header, "").unwrap_err();
+            assert!(
+                error.ends_with("created_at, user, room, text, 1"),
+                "{error}"
+            );
+        }
+    }
+
+    #[test]
     fn an_unused_column_of_texts_needs_a_decision() {
-        let texts: [fn(usize) -> String; 3] = [
+        let texts: [Cell; 3] = [
             |n| format!("good morning {n:02}"),
             |n| format!("早上好{n:02}"),
             |_| "x".repeat(900),
@@ -399,7 +422,13 @@ mod tests {
 
     #[test]
     fn an_unused_column_of_rooms_needs_a_decision() {
-        for (name, prefix) in [("place", "team "), ("chat_id", ""), ("to", "-100200")] {
+        for (name, prefix) in [
+            ("place", "team "),
+            ("chat_id", ""),
+            ("to", "-100200"),
+            ("team", ""),
+            ("place_id", ""),
+        ] {
             let row = |n| format!("{},{prefix}{}", time_and_user(n), n % 7);
             let read = |columns: &str| read_rows(&format!("time,user,{name}"), row, columns);
             let error = read("").unwrap_err();
@@ -414,7 +443,7 @@ mod tests {
 
     #[test]
     fn ordinary_unused_columns_need_no_decision() {
-        let columns: [(&str, fn(usize) -> String); 11] = [
+        let columns: [(&str, Cell); 20] = [
             ("id", |n| format!("m{n}")),
             ("full name", |n| format!("Ada Number{}", n % 5)),
             ("server", |_| "Our Server".to_owned()),
@@ -426,6 +455,17 @@ mod tests {
             ("posted on", |n| format!("2026-03-0{}", 1 + n / 20)),
             ("link", |n| format!("https://chat.example/{}", n % 3)),
             ("reaction", |n| ["thumbs up", "", ""][n % 3].to_owned()),
+            ("messageType", |n| ["Default", "Reply"][n % 2].to_owned()),
+            ("msgtype", |n| ["m.text", "m.image"][n % 2].to_owned()),
+            ("DayOfWeek", |n| ["Monday", "Tuesday"][n / 20].to_owned()),
+            ("attachment", |n| {
+                ["NA", "NaN", "null", "None", "a.png", "b.png"][n % 6].to_owned()
+            }),
+            ("amount_paid", |n| (n % 3).to_string()),
+            ("reply_to", |n| format!("user{}", n % 3)),
+            ("emotion", |n| ["joy", "anger"][n % 2].to_owned()),
+            ("media", |n| ["photo", "sticker"][n % 2].to_owned()),
+            ("period", |n| ["12-13", "13-14"][n / 20].to_owned()),
         ];
         for (name, cell) in columns {
             let row = |n| format!("{},{}", time_and_user(n), cell(n));
@@ -451,7 +491,11 @@ mod tests {
 
     #[test]
     fn offsets_beside_rounded_times_are_used() {
-        let times: [fn(usize) -> String; 3] = [
+        let times: [Cell; 7] = [
+            |_| "2026-03-01 00:00:00".to_owned(),
+            |_| "2026-03-01T00:00:00+05:30".to_owned(),
+            |s| format!("2026-03-0{} 00:00:00", 1 + s / 200),
+            |s| format!("2026-03-01 {}:00", 12 + s / 200),
             |s| (1_772_366_400 + s).to_string(),
             |s| format!("3/1/26 12:{:02}", s / 60),
             |s| format!("12:{:02}:{:02}", s / 60, s % 60),
@@ -461,7 +505,10 @@ mod tests {
             let trace = read_rows("offset,time,user", row, "").unwrap();
             assert_eq!(trace.steps[39].due_ns, 282_750_000_000);
         }
-        let found = warnings("offset,date,user,room,text\n100,2026-03-01,a,r,x\n");
-        assert!(found[0].contains("not those in \"date\""), "{found:?}");
+        for day in ["2026-03-01", "2026-03-01 00:00:00"] {
+            let rows = format!("100,{day},a,r,x\n900,{day},a,r,x\n");
+            let found = warnings(&format!("offset,date,user,room,text\n{rows}"));
+            assert!(found[0].contains("not those in \"date\""), "{found:?}");
+        }
     }
 }

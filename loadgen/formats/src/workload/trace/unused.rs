@@ -20,12 +20,17 @@ const MAX_LABEL_BYTES: usize = 200;
 const MANY_PHRASES: usize = 100;
 
 /// Words in the names of columns that classify messages, and do not say where they were sent.
-const CATEGORY_WORDS: &str = "type subtype kind status state event action role lang language locale platform device \
-                              client sentiment label year month week weekday day hour minute";
+/// So does every word that ends with `type`.
+const CATEGORY_WORDS: &str = "kind status state event action role lang language locale platform device \
+                              client sentiment emotion label media reply year month week weekday day hour minute \
+                              period";
 /// Words in the name of a column whose small numbers may be rooms. Other numbers are counts, such
 /// as those of likes.
-const ROOM_NUMBER_WORDS: &str = "chat conversation group stream thread topic";
+const ROOM_NUMBER_WORDS: &str =
+    "chat conversation group stream thread topic team server guild space";
 const BOOLEANS: &str = "true false yes no y n t f";
+/// What R, pandas and databases write for an empty cell.
+const MISSING_VALUES: &str = "na n/a nan null none";
 /// A number of this size is an id, and not a count.
 const MIN_ID: u128 = 100_000;
 
@@ -113,7 +118,7 @@ impl UnusedColumns {
 
 impl ColumnValues {
     fn add(&mut self, value: &str, user: u32) {
-        if value.is_empty() {
+        if value.is_empty() || is_listed(MISSING_VALUES, value) {
             return;
         }
         self.filled += 1;
@@ -153,12 +158,13 @@ impl ColumnValues {
 
     fn may_be_room(&self) -> bool {
         let name = normal_name(&self.name);
+        let words = words(&self.name);
         let is_count = self.is_most(self.small_integers)
-            && !name.ends_with("id")
+            && words.last().is_none_or(|word| word != "id")
             && !ROOM_NUMBER_WORDS.split(' ').any(|word| name.contains(word));
-        let is_category = name
-            .split(['_', '.'])
-            .any(|word| is_listed(CATEGORY_WORDS, word));
+        let is_category = words
+            .iter()
+            .any(|word| is_listed(CATEGORY_WORDS, word) || word.ends_with("type"));
         self.varies_within_user
             && !self.is_most(self.distinct.len())
             && !self.is_most(self.non_names)
@@ -166,6 +172,20 @@ impl ColumnValues {
             && !is_count
             && !is_category
     }
+}
+
+/// Splits a name like `reply_to` or `DayOfWeek` into its words, in lower case.
+fn words(name: &str) -> Vec<String> {
+    let mut spaced = String::new();
+    for letter in name.chars() {
+        if letter.is_uppercase() && spaced.ends_with(char::is_lowercase) {
+            spaced.push(' ');
+        }
+        spaced.push(letter);
+    }
+    let words = spaced.split(|letter: char| !letter.is_alphanumeric());
+    let words = words.filter(|word| !word.is_empty());
+    words.map(str::to_lowercase).collect()
 }
 
 fn is_listed(list: &str, word: &str) -> bool {
