@@ -451,7 +451,7 @@ async fn a_replay_begins_with_the_recorded_set_up() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
     let workload = file(dir.path(), "polls.toml", POLLS);
-    let set_up = file(dir.path(), "day.csv.setup.json", "stale");
+    let set_up = file(dir.path(), "day.csv.setup.json", "");
     let [day, copy, first, with, without] =
         ["day.csv", "copy.csv", "first", "with", "without"].map(|name| path_in(dir.path(), name));
     let times = ["--warmup", "0s", "--duration", "300ms"];

@@ -91,11 +91,12 @@ impl Workload {
             && self.operations == sends_and_reads
     }
 
-    /// Returns a copy without the parts that do not change the load: the description, and the path
-    /// of the recording, which differs from machine to machine.
+    /// Returns a copy without the parts that do not change the load: the description, the path of
+    /// the recording, which differs from machine to machine, and whether its columns are checked.
     pub fn essence(&self) -> Workload {
         let mut workload = self.clone();
         workload.description.clear();
+        workload.selection.trusts_names = false;
         if let Arrival::Trace { file, .. } = &mut workload.arrival {
             file.clear();
         }
