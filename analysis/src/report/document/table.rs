@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use telegraft_formats::results::{Percentile, SettingValue};
 
+use super::TableId;
 use super::blanks::Role;
 use super::doubts::Doubt;
 use super::notes::{OutputKind, RowFacts, Shown};
@@ -451,6 +452,17 @@ impl Table {
         for row in &mut self.rows {
             row.remove(at);
         }
+    }
+
+    /// Removes the name of the machine and the addresses of hosts, which may reveal the author to a
+    /// reviewer.
+    pub(crate) fn without_identities(&self) -> Cow<'_, Table> {
+        if !matches!(self.id(), Some(TableId::Environment | TableId::Hosts)) {
+            return Cow::Borrowed(self);
+        }
+        let mut table = self.clone();
+        table.rows.retain(|row| row[0] != Cell::text("host"));
+        Cow::Owned(table.without_columns(|column, _| column.key == "address"))
     }
 
     /// Removes the columns for which `is_unwanted` holds, given the column and its cells.

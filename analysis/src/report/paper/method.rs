@@ -146,7 +146,7 @@ pub(super) fn method(
     ] {
         let name: &str = id.into();
         if let Some(table) = document.table(id) {
-            let mut table = without_identities(table.clone());
+            let mut table = table.without_identities().into_owned();
             if id == TableId::Environment && has_experiments {
                 shorten_environment(&mut table, context.data);
             }
@@ -168,13 +168,6 @@ pub(super) fn method(
     let origin = origin(context.data, has_experiments) + &versions;
     let machines = machines(context.data).filter(|_| has_experiments);
     paragraphs.concat() + &paragraph(&Text::plain(present([Some(origin), machines]).join(" ")))
-}
-
-/// Removes the name of the machine and the addresses of hosts, which may reveal the author to a
-/// reviewer.
-fn without_identities(mut table: Table) -> Table {
-    table.rows.retain(|row| row[0] != Cell::text("host"));
-    table.without_columns(|column, _| column.key == "address")
 }
 
 /// Shortens the rows that have another value for each of several directories. The [`origin`] has the

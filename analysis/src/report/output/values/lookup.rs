@@ -22,11 +22,11 @@ pub(super) fn definitions(reports: &[OwnReport]) -> String {
         let own = report.document.tables().into_iter();
         tables.extend(
             own.filter(|table| is_covered(table))
-                .map(|table| (report, table)),
+                .map(|table| (report, table.without_identities())),
         );
     }
     // The order of the directories must not change the file.
-    tables.sort_by_key(|(report, table)| (&table.name, &report.id));
+    tables.sort_by_cached_key(|(report, table)| (table.name.clone(), &report.id));
     let by_name = grouped_by(tables, |(_, table)| table.name.clone());
     let cells = by_name.par_iter().map(|same_name| {
         let keyed = same_name.iter().map(|(report, table)| {
