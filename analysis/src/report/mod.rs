@@ -9,16 +9,15 @@
 //! | `wording/` | the words, cells and colours that the sections share |
 //! | `query/` | tables and plots of selected results, for the reports and the commands |
 //! | `sections/` | what a report says |
+//! | `keys/` | the keys by which write-ups and LaTeX documents quote cells |
 //! | `output/` | Markdown, HTML, JSON, LaTeX, CSV and the terminal |
 //! | `outline/` | the list of experiments, which every output renders |
-//! | `configurations.rs`, `own.rs`, `combined/` | the report of one experiment, and that of several |
+//! | `own.rs`, `combined/` | the report of one experiment, and that of several |
 //! | `user_table/`, `microbench/`, `imported.rs` | the reports of a user's table and of criterion's directory |
-//! | `keys/` | the keys by which write-ups and LaTeX documents quote cells |
 //! | `query_commands.rs` | `telegraft table` and `telegraft plot`, from input to output |
 //! | `paper/` | a LaTeX project with a part of the report |
 
 mod combined;
-pub(crate) mod configurations;
 pub(crate) mod document;
 mod imported;
 pub(crate) mod keys;
@@ -134,32 +133,32 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
     });
     let ((own_reports, terminals), values): ((Vec<_>, Vec<_>), Vec<_>) =
         rayon::join(|| own_reports.unzip(), || values.collect());
-    let (combined, values) = if own_reports.len() == 1 {
-        (None, values::file(&contexts[0], &values, &own_reports))
+    let values_of = |context: &Context<'_>| values::file(context, &values, &own_reports);
+    let (combined, report, values) = if let [only] = &own_reports[..] {
+        let report = Report {
+            markdown: markdown::markdown(&only.document),
+            terminal: terminals[0].details.clone(),
+        };
+        (None, report, values_of(&contexts[0]))
     } else {
         let context = Context::new(&whole);
-        let summary = combined::summary(&context, &own_reports);
-        let (document, values) = rayon::join(
-            || combined::document(&whole, &summary, &entries, &own_reports),
-            || values::file(&context, &values, &own_reports),
-        );
-        (Some((summary, document)), values)
-    };
-    let report = match &combined {
-        None => Report {
-            markdown: markdown::markdown(&own_reports[0].document),
-            terminal: terminals[0].details.clone(),
-        },
-        Some((summary, document)) => Report {
-            markdown: markdown::markdown(document),
-            terminal: combined::terminal::details(
-                &whole,
-                summary,
-                document,
-                &own_reports,
-                &terminals,
-            ),
-        },
+        let combine = || {
+            let summary = combined::summary(&context, &own_reports);
+            let document = combined::document(&whole, &summary, &entries, &own_reports);
+            let report = Report {
+                markdown: markdown::markdown(&document),
+                terminal: combined::terminal::details(
+                    &whole,
+                    &summary,
+                    &document,
+                    &own_reports,
+                    &terminals,
+                ),
+            };
+            (Some((summary, document)), report)
+        };
+        let ((combined, report), values) = rayon::join(combine, || values_of(&context));
+        (combined, report, values)
     };
     drop(contexts);
     Ok(Draft {

@@ -1,7 +1,7 @@
 //! The report of one experiment, as if no other had been given.
 
-use crate::report::configurations::Configurations;
 use crate::report::document::Document;
+use crate::report::keys::Configurations;
 use crate::report::outline::Entry;
 use crate::report::output::terminal;
 use crate::report::output::values::key_comments;

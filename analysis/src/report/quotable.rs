@@ -3,8 +3,8 @@
 use rayon::prelude::*;
 use telegraft_formats::results::Percentile;
 
-use super::configurations::Configurations;
 use super::document::Document;
+use super::keys::Configurations;
 use super::outline::{Entry, Outline};
 use super::own::OwnReport;
 use super::wording::context::Context;

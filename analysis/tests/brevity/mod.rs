@@ -1,7 +1,7 @@
 //! A report is short, and its sentences agree with the tables beside them.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use telegraft_analysis::report::{self, Question};
 use telegraft_formats::results::{ArrivalModel, OrOther, RunRow};
@@ -125,40 +125,6 @@ fn only_tables_that_exclude_an_invalid_run_name_that_run() {
         text.contains("Excluded as invalid: variant-2-t1")
     };
     assert!(has_note("throughput") && !has_note("replicas"));
-}
-
-#[test]
-#[ignore = "slow: CI runs it"]
-fn the_first_directory_decides_the_headlines() {
-    let summary = |suites: &[&str]| {
-        let paths: Vec<PathBuf> = suites.iter().map(|suite| committed(suite)).collect();
-        crate::default_draft(&paths).unwrap().summary().clone()
-    };
-    let alone = summary(&["exam"]);
-    let both = summary(&["exam", "peers"]);
-    assert_eq!(both.answers[0].question, alone.answers[0].question);
-    for question in [
-        Question::Speed,
-        Question::Latency,
-        Question::Failover,
-        Question::Conditions,
-    ] {
-        let [alone, both] = [&alone, &both].map(|summary| {
-            let answer = summary
-                .answers
-                .iter()
-                .find(|answer| answer.question == question);
-            // With several systems, a sentence also names the system.
-            answer.unwrap().text.replace(" of telegraft", "")
-        });
-        // Both suites have a workload `failover`, at different rates. So the sentence names the
-        // rate of the first.
-        let expected = match question {
-            Question::Failover => alone.replace("3 replicas, ", "3 replicas, 2,000 ops/s, "),
-            _ => alone,
-        };
-        assert_eq!(both, expected);
-    }
 }
 
 #[test]

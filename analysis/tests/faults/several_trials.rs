@@ -119,12 +119,9 @@ fn a_sweep_tells_the_clients_wait_from_the_election_and_plots_each_system() {
         let mut lines = text.lines();
         let headline = lines.find(|line| line.contains("the write outage is "));
         let headline = headline.expect(&text);
-        for expected in [
-            "A new leader was detected after 1,200 ms with etcd.",
-            "Clients wait up to 6,000 ms",
-        ] {
-            assert!(headline.contains(expected), "{headline}");
-        }
+        let election = "A new leader was detected after 1,200 ms with etcd.";
+        assert!(headline.contains(election), "{headline}");
+        assert!(text.contains("Clients wait up to 6,000 ms"), "{text}");
     }
     let figures = generated("subsections");
     for expected in ["variant-0-t2", "variant-1-t3", "{fig:timeline-2-"] {

@@ -166,8 +166,13 @@ fn a_cluster_size_from_another_directory_is_unpaired_and_states_its_warm_up() {
     });
     set_column(second.path(), "replicas", "7", |_| true);
     set_column(second.path(), "config_hash", "seven", |_| true);
-    let both = [first.path(), second.path()];
-    let draft = crate::default_draft(&both.map(Path::to_owned)).unwrap();
+    let word = format!(
+        "both={},{}",
+        first.path().display(),
+        second.path().display()
+    );
+    let both = report::Arguments::parse(&[word.into()]).unwrap();
+    let draft = report::draft(&both, &[]).unwrap();
     assert!(draft.summary().rows.iter().any(|row| row.replicas == 7));
     assert!(
         draft
@@ -177,7 +182,7 @@ fn a_cluster_size_from_another_directory_is_unpaired_and_states_its_warm_up() {
     );
 
     set_column(second.path(), "warmup_s", "7.5", |_| true);
-    let summary = summary(&both);
+    let summary = report::draft(&both, &[]).unwrap().summary().clone();
     assert!(summary.rows.iter().any(|row| row.replicas == 7));
     let text = remarks(&summary);
     assert!(text.contains("warmup 7.5s"), "{text}");
@@ -236,10 +241,14 @@ fn apply(damage: &Damage, dir: &Path) {
     }
 }
 
-/// Returns the number that follows these words, or 0 without them.
+/// Sums the numbers that follow these words, in the remarks on at most two sections.
 fn number_after(words: &str, text: &str) -> usize {
-    let rest = text.split_once(words).map_or("0", |(_, rest)| rest);
-    rest.split(' ').next().unwrap().parse().unwrap()
+    let number = |(start, rest): (&str, &str)| {
+        let sections = 1 + usize::from(start.contains("Each experiment: "));
+        sections * rest.split(' ').next().unwrap().parse::<usize>().unwrap()
+    };
+    let lines = text.lines().filter_map(|line| line.split_once(words));
+    lines.map(number).sum()
 }
 
 fn run_count(dir: &Path) -> usize {
@@ -294,6 +303,10 @@ proptest! {
         let text = remarks(draft.summary());
         prop_assert_eq!(draft.summary().consistent == Some(false), is_violated, "{}", &draft.summary().verdict);
         prop_assert!(without_rows.iter().all(|name| text.contains(name)), "{}", text);
+        // With a name, there is one section for the benchmarks and one for the stress runs.
+        let named = report::Arguments::parse(&[format!("all={}", root.path().display()).into()]).unwrap();
+        let draft = report::draft(&named, &[]).unwrap();
+        let text = remarks(draft.summary());
         match draft.json() {
             Ok(json) => {
                 let used = serde_json::from_str::<Value>(&json).unwrap()["runs"].as_array().unwrap().len();

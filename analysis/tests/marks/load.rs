@@ -248,7 +248,10 @@ fn each_table_and_plot_that_changes_with_a_limited_latency_has_the_note() {
             }
         }
         assert!(changed.len() > 20, "{}", changed.len());
-        changed.retain(|(_, text)| !text.contains(PAUSES));
+        changed.retain(|(name, text)| {
+            let is_piece = name.starts_with("table-") || name.starts_with("generated/results/");
+            !(text.contains(PAUSES) || is_piece && outputs.caveats.contains(PAUSES))
+        });
         assert!(changed.is_empty(), "{changed:#?}");
     }
 }

@@ -146,6 +146,8 @@ struct Outputs {
     plots: BTreeMap<String, String>,
     /// The PDF and the caption of each figure of the paper.
     figures: BTreeMap<String, (Vec<u8>, String)>,
+    /// The caveats of the paper's subsection. They have the notes that several of its floats share.
+    caveats: String,
 }
 
 impl Outputs {
@@ -202,6 +204,9 @@ impl Outputs {
             let text = String::from_utf8_lossy(&bytes)
                 .replace("$\\dagger$", "⚠")
                 .replace("$\\rightarrow$", "→");
+            if path.ends_with("caveats.tex") {
+                self.caveats += &text;
+            }
             let floats = text.split("\\caption{");
             let tables = floats.filter(|float| float.contains("\\begin{tabular"));
             for (nth, table) in tables.enumerate() {

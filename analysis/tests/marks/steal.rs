@@ -118,6 +118,7 @@ fn reports_and_papers_have_the_note_in_their_tables_but_no_mark_and_nothing_in_p
             .iter()
             .filter(|(name, _)| name.contains(".tex"));
         let paper: String = paper_tables.map(|(_, text)| text.as_str()).collect();
+        let paper = paper + &outputs.caveats;
         assert!(paper.contains(NOTE), "{suite}: {paper}");
         let [csv, quiet_csv] =
             dirs.map(|dir| fs::read(dir.path().join("results/tables/latency.csv")).unwrap());

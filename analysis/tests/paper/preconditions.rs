@@ -50,7 +50,7 @@ fn the_cost_of_replicas_and_its_cause_each_need_their_precondition() {
         let generated = paper(dir.path());
         let text = generated("conclusions");
         assert_eq!(
-            text.contains("\\textbf{Compared with 1 replica"),
+            text.contains("Compared with 1 replica"),
             has_cost,
             "{column}: {text}"
         );

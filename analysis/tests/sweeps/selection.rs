@@ -524,7 +524,8 @@ fn an_outage_does_not_replace_the_finding_on_systems() {
     crate::fixtures::systems(&peers, &crate::fixtures::SYSTEMS);
     let paragraph = finding_of_experiment(&peers);
     // The fixture's etcd takes three times as long as its Telegraft.
-    for part in ["the write outage is", "from telegraft to etcd", "(−67 %"] {
+    let systems = "telegraft reaches 6,530 ops/s, nats 3,260 and etcd 2,180";
+    for part in ["the write outage is", systems] {
         assert!(paragraph.contains(part), "{part}: {paragraph}");
     }
 }
@@ -586,10 +587,8 @@ fn a_setting_that_only_one_system_has_is_named_with_that_system() {
 fn a_suite_compares_all_its_systems_in_the_main_configuration() {
     let paragraph = finding_of_experiment(&crate::committed("peers"));
     for part in [
-        " ms (failover, etcd; 95 % CI ",
-        "to etcd (send-only, 64 clients, ",
-        "transport http for telegraft) lowers",
-        "; with nats, the throughput is ",
+        "(only sends, 64 clients), telegraft reaches 16,400 ops/s, nats 10,400 and etcd 5,140",
+        "1,300 ms (95 % CI 687--2,460) with etcd",
     ] {
         assert!(paragraph.contains(part), "{part}: {paragraph}");
     }

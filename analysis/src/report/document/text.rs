@@ -269,9 +269,7 @@ pub(crate) fn first_sentence(text: &str) -> &str {
 
 /// Replaces line breaks and other control characters by spaces.
 pub(crate) fn one_line(text: &str) -> String {
-    text.chars()
-        .map(|c| if c.is_control() { ' ' } else { c })
-        .collect()
+    text.replace(char::is_control, " ")
 }
 
 /// Returns the text on one line, truncated to `max_chars` characters.

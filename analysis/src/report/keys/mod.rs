@@ -7,16 +7,20 @@
 //! |---|---|
 //! | `rows.rs` | the rows of one table that a key fits, and the keys of a row |
 //! | `columns.rs` | the columns that a key can name, and their cells |
+//! | `configurations.rs` | the settings with which a row ran |
 //! | `marks.rs` | why a quoted cell has a mark |
 
 mod columns;
+mod configurations;
 mod marks;
 mod rows;
 
 pub(crate) use columns::{KeyedColumn, Quote};
+pub(crate) use configurations::Configurations;
 pub(crate) use rows::{IN_ASCII, RowKeys, normalized};
 
-use super::configurations::Configurations;
+use rows::parts;
+
 use super::document::Table;
 
 /// A table of one experiment, with its keys.
@@ -41,9 +45,13 @@ pub(crate) fn fits<'k>(
     tables: &'k [KeyedTable<'k>],
     row_key: &'k str,
 ) -> impl Iterator<Item = Fit<'k>> {
+    let typed = normalized(row_key);
+    let parts: Vec<&str> = parts(&typed).collect();
+    // Most tables lack a part of the key, which is much quicker to find than that no row fits.
+    let tables: Vec<&KeyedTable<'_>> = tables.iter().filter(|one| one.has_all(&parts)).collect();
     let named: Vec<Option<Fit<'k>>> = tables.iter().map(|keyed| keyed.fit(row_key)).collect();
     let model = named.iter().flatten().next().map(|fit| fit.keyed.table);
-    let all = tables.iter().zip(named);
+    let all = tables.into_iter().zip(named);
     all.filter_map(move |(keyed, fit)| fit.or_else(|| keyed.fit_by_settings(row_key, model?)))
 }
 
@@ -62,6 +70,12 @@ impl<'r> KeyedTable<'r> {
             columns: KeyedColumn::all(table),
             configurations,
         }
+    }
+
+    /// Whether each of these parts of a key names some row, or is a setting of the experiment.
+    fn has_all(&self, parts: &[&str]) -> bool {
+        let is_known = |part: &&str| self.rows.has_part(part) || self.configurations.has_word(part);
+        parts.iter().all(is_known)
     }
 
     /// Returns the rows that a key fits by what the table shows.

@@ -1,5 +1,7 @@
 //! Finds the rows of a table that a key fits.
 
+use std::collections::HashSet;
+
 use crate::lists::distinct;
 use crate::report::document::{Cell, ColumnKind, Table};
 
@@ -19,6 +21,8 @@ pub(crate) struct RowKeys {
     pub(crate) keys: Vec<String>,
     /// Each key in ASCII: without its checksums, and as the table's CSV file has it.
     in_ascii: Vec<Vec<String>>,
+    /// The [`parts`] of all these.
+    parts: HashSet<String>,
     /// The rows of the main configurations, if the table is that of a built-in suite.
     main_rows: Option<Vec<usize>>,
 }
@@ -31,13 +35,19 @@ impl RowKeys {
             .map(|key| without_checksums(key))
             .collect();
         let both = keys.iter().zip(&stored_keys);
+        let in_ascii = both.map(|(key, stored)| distinct([normalized(key), normalized(stored)]));
+        let in_ascii: Vec<Vec<String>> = in_ascii.collect();
+        let parts = in_ascii.iter().flatten().flat_map(|key| parts(key));
         RowKeys {
-            in_ascii: both
-                .map(|(key, stored)| distinct([normalized(key), normalized(stored)]))
-                .collect(),
+            parts: parts.map(str::to_owned).collect(),
+            in_ascii,
             keys,
             main_rows: is_built_in_suite.then(|| table.preferred_rows.clone()),
         }
+    }
+
+    pub(super) fn has_part(&self, part: &str) -> bool {
+        self.parts.contains(part)
     }
 
     /// Returns the indexes of the rows that fit `wanted` by the strictest rule that any row meets.
@@ -93,6 +103,11 @@ impl RowKeys {
             .filter(|key| self.find(key) == [index]);
         unique.map(str::to_owned).collect()
     }
+}
+
+/// Returns the cells of a key, with each setting of a cell apart.
+pub(super) fn parts(key: &str) -> impl Iterator<Item = &str> {
+    key.split('/').flat_map(|cell| cell.split(", "))
 }
 
 /// Returns the first cell of a key, the first two, and so on.

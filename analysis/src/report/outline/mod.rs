@@ -172,6 +172,10 @@ impl Outline {
         let tests = self.whole.consistency_tests();
         match &parts[..] {
             [_, ..] if tests.is_empty() => {}
+            // The subject has only situations, which lie among the runs of other systems.
+            [] if tests.is_empty() => {
+                parts.push(self.part((0..self.whole.sources.len()).collect()))
+            }
             // Its report answers the question on consistency too.
             [only] if !only.has_own_question() => {}
             _ => parts.push(self.part(tests)),

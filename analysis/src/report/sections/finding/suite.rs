@@ -28,7 +28,7 @@ const SUITES: [Suite; 8] = [
         table: TableId::Transports,
     },
     Suite {
-        names: &["default", "replicas"],
+        names: &["replicas"],
         question: "What do more replicas change?",
         topic: "the number of replicas",
         anchor: "replicas",
@@ -90,6 +90,9 @@ impl Suite {
     /// Returns the answers of its report, beginning with that to its question.
     pub(super) fn answers(&self, context: &Context<'_>) -> Vec<Finding> {
         let mut headlines = topics::headlines(context);
+        if headlines.iter().all(|one| one.anchor != self.anchor) {
+            return findings(context);
+        }
         headlines.sort_by_key(|headline| headline.anchor != self.anchor);
         let answer = |headline: &Headline| {
             let (label, text) = headline.labelled();
@@ -98,9 +101,7 @@ impl Suite {
             Finding::from_sentence(headline.anchor, self.topic, label + &text)
         };
         let mut answers: Vec<Finding> = headlines.iter().map(answer).collect();
-        let Some(main) = answers.first_mut() else {
-            return findings(context);
-        };
+        let main = &mut answers[0];
         let is_main = |finding: &Finding| {
             let is_new = headlines.iter().all(|one| one.anchor != finding.anchor);
             finding.setting().is_none() && (is_new || finding.anchor == main.anchor)

@@ -422,6 +422,7 @@ fn all_histories_of_one_founder_obey_the_rules() {
 }
 
 #[test]
+#[ignore = "slow: CI runs it"]
 fn all_histories_of_three_founders_obey_the_rules() {
     check_histories(after_first_run(3), 4);
 }

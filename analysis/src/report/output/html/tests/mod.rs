@@ -87,8 +87,8 @@ fn pages_are_well_formed() {
     let tags = tags(&page);
     let count = |name: &str| tags.iter().filter(|tag| tag.name == name).count();
     assert_eq!(count("h1"), 1);
-    assert_eq!(count("tr"), 60 + 5 + 3 + 3);
-    assert_eq!(count("caption"), 3);
+    assert_eq!(count("tr"), 60 + 5 + 4 * 3);
+    assert_eq!(count("caption"), 5);
     assert_eq!(count("figcaption"), 2);
     assert_eq!(count("svg"), 2);
     // The page and two plots have a style sheet each.

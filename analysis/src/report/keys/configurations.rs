@@ -2,16 +2,20 @@
 
 use std::collections::HashSet;
 
-use super::document::{Cell, Table};
-use super::keys::normalized;
-use super::wording::context::Context;
+use super::normalized;
 use crate::groups::group::Group;
 use crate::groups::id;
 use crate::groups::key::Key;
+use crate::report::document::{Cell, Table};
+use crate::report::wording::context::Context;
 
 /// The configurations of one experiment.
 #[derive(Debug, Default)]
-pub(crate) struct Configurations(Vec<Configuration>);
+pub(crate) struct Configurations {
+    all: Vec<Configuration>,
+    /// Their labels, and their cells as a key has them.
+    words: HashSet<String>,
+}
 
 #[derive(Debug)]
 struct Configuration {
@@ -46,14 +50,22 @@ impl Configuration {
 
 impl Configurations {
     pub(crate) fn new(context: &Context<'_>) -> Self {
-        Configurations(context.groups.iter().map(Configuration::new).collect())
+        let all: Vec<Configuration> = context.groups.iter().map(Configuration::new).collect();
+        let cells = all.iter().flat_map(|one| &one.cells);
+        let mut words: HashSet<String> = cells.map(|(_, cell)| normalized(&cell.shown())).collect();
+        words.extend(all.iter().flat_map(|one| one.labels.iter().cloned()));
+        Configurations { all, words }
+    }
+
+    pub(crate) fn has_word(&self, word: &str) -> bool {
+        self.words.contains(word)
     }
 
     /// Returns those that a row declares, or else all clusters.
     fn of_row(&self, table: &Table, row: usize) -> impl Iterator<Item = &Configuration> {
         let declared = table.shown_by_row.iter().find(|(at, _)| *at == row);
         let facts = declared.map_or(&[][..], |(_, shown)| &shown.rows);
-        self.0.iter().filter(move |one| match facts {
+        self.all.iter().filter(move |one| match facts {
             [] => !one.is_ceiling,
             facts => facts.iter().any(|fact| fact.id == one.id),
         })
