@@ -29,7 +29,7 @@ const STYLE: &str = include_str!("style.css");
 const SCRIPT: &str = include_str!("script.js");
 
 /// The SHA-256 hash of the script. The Content-Security-Policy allows no other script.
-const SCRIPT_SHA256: &str = "sha256-EdIUWA9/IIBrj65it5t3SYkb8plP6G7Ig8Jnw1SHhZI=";
+const SCRIPT_SHA256: &str = "sha256-UB9EjpIuVFpMkOI4iWHY1wfj8dHTA3PAigo0vBoUZdk=";
 
 /// The Content-Security-Policy: the page may run its script and use embedded styles, which plots
 /// have too. It may load nothing.

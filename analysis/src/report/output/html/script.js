@@ -76,29 +76,36 @@ for (const table of document.querySelectorAll("table.sortable")) {
   });
 }
 
+/** @param {HTMLElement} box */
+const overflowOf = (box) => (box.querySelector("table:has(tbody th)")?.offsetWidth ?? 0) - box.clientWidth;
+
 /**
- * Keeps the names of the rows in sight. The box gets so much room behind its table that scrolling
- * also ends where a column begins.
+ * Returns the widths that keep the names of the rows in sight. The box gets so much room behind its
+ * table that scrolling also ends where a column begins.
  * @param {HTMLElement} box
+ * @param {number} overflow
  */
-const fixFirstColumn = (box) => {
-  const table = box.querySelector("table:has(tbody th)");
-  const overflow = (table?.offsetWidth ?? 0) - box.clientWidth;
-  if (!box.classList.toggle("fixed-column", overflow > 1)) return;
-  const [fixed, ...widths] = [...table.tHead.rows[0].cells].map(
+const fixedWidths = (box, overflow) => {
+  const [fixed, ...widths] = [...box.querySelector("table").tHead.rows[0].cells].map(
     (head) => head.getBoundingClientRect().width,
   );
   const lastStop = widths.reduce((stop, width) => (stop < overflow ? stop + width : stop), 0);
-  box.style.setProperty("--fixed-width", `${fixed}px`);
-  box.style.setProperty("--scroll-width", `${Math.ceil(lastStop) + box.clientWidth}px`);
+  return [fixed, Math.ceil(lastStop) + box.clientWidth];
 };
 
-// Only what scrolls is a stop for the keyboard and has a hint.
-const boxes = document.querySelectorAll(".scroll");
+// Each step measures all boxes before it changes one, because a measurement after a change lays
+// out the whole page again.
+const boxes = [...document.querySelectorAll(".scroll")];
 const measure = () => {
-  for (const box of boxes) {
-    fixFirstColumn(box);
-    const scrolls = box.scrollWidth > box.clientWidth + 1;
+  const wide = boxes
+    .map((box) => [box, overflowOf(box)])
+    .filter(([box, overflow]) => box.classList.toggle("fixed-column", overflow > 1));
+  for (const [box, fixed, scrolled] of wide.map(([box, overflow]) => [box, ...fixedWidths(box, overflow)])) {
+    box.style.setProperty("--fixed-width", `${fixed}px`);
+    box.style.setProperty("--scroll-width", `${scrolled}px`);
+  }
+  // Only what scrolls is a stop for the keyboard and has a hint.
+  for (const [box, scrolls] of boxes.map((box) => [box, box.scrollWidth > box.clientWidth + 1])) {
     box.classList.toggle("scrolls", scrolls);
     if (scrolls) box.tabIndex = 0;
     else if (box !== document.activeElement) box.removeAttribute("tabindex");
