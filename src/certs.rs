@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use telegraft_cluster::say;
 use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
+use telegraft_types::say;
 
 use crate::exit::{Exit, Failure};
 use crate::output;

@@ -8,12 +8,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::json;
-use telegraft_cluster::say;
 use telegraft_formats::results::is_mac_companion;
 use telegraft_history::export::elle_file;
 use telegraft_history::{
     CheckOptions, DEFAULT_EXPLAINED, HistoryError, Verdict, check_file, timeline_svg,
 };
+use telegraft_types::say;
 
 use crate::exit::{Exit, Failure};
 use crate::help::heading;

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use telegraft_analysis::compare::{self, Comparison, Judgement, MOST_SIDES, Regressions, Setting};
 use telegraft_analysis::stats::NOISE;
-use telegraft_cluster::say;
 use telegraft_formats::workload::counted;
+use telegraft_types::say;
 
 use crate::args::Format;
 use crate::exit::{Exit, Failure};

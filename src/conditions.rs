@@ -1,12 +1,12 @@
 //! The options for a slower network and disk.
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use telegraft_cluster::testbed::conditions::Conditions;
 use telegraft_formats::settings::sites::{WORLD, WORLD_SOURCE};
 use telegraft_formats::settings::{Added, Setting, Value};
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Distance, Overrides};
 use telegraft_formats::workload::units::duration_text;
+use telegraft_types::Conditions;
 
 use crate::help::heading;
 use crate::options::ConditionOptions;

@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use telegraft_analysis::report::{Arguments, Draft, draft};
-use telegraft_cluster::say;
 use telegraft_cluster::tls::Right;
 use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::counted;
@@ -12,6 +11,7 @@ use telegraft_formats::workload::units::{parse_duration, parse_fraction};
 use telegraft_generator::driver::telegraft::target::parse_target;
 use telegraft_loadgen::jobs::find_max::Limit;
 use telegraft_loadgen::jobs::find_max::job::{self, Job, SearchResult, SizeResults};
+use telegraft_types::say;
 
 use crate::agent::HostArgs;
 use crate::args::{self, Format, RunArgs};

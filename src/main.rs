@@ -49,8 +49,9 @@ mod user_table;
 
 use std::process::ExitCode;
 
+use telegraft_types::say;
+
 use cli::Cli;
-use telegraft_cluster::say;
 
 fn main() -> ExitCode {
     let cli = Cli::read(std::env::args_os().collect()).unwrap_or_else(|error| error.exit());

@@ -12,11 +12,11 @@ use telegraft_cluster::node::{
     self, Advertise, Bounds, Limits, Loss, Mailbox, NodeError, RunOptions, Settings, Timing,
 };
 use telegraft_cluster::raft::Configuration;
-use telegraft_cluster::testbed::conditions::Conditions;
 use telegraft_cluster::tls::{ReplicaCerts, Right};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::units::{parse_duration, parse_size};
 use telegraft_generator::driver::telegraft::target::parse_target;
+use telegraft_types::Conditions;
 
 use crate::admin::{Remote, RequestError};
 use crate::conditions::ConditionArgs;
@@ -108,14 +108,14 @@ pub(crate) struct Args {
     ///
     /// With 1, each log entry gets its own fsync. This is for experiments: the default is far faster.
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
-    #[arg(value_parser = options::count_parser(Setting::Batch), default_value_t = node::MAX_BATCH)]
+    #[arg(value_parser = options::count_parser(Setting::Batch), default_value_t = telegraft_types::MAX_BATCH)]
     batch: usize,
     /// Maximum requests queued in the replica's mailbox.
     ///
     /// Further requests are rejected with 503 (load shedding).
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
     #[arg(value_parser = options::count_parser(Setting::MailboxSize))]
-    #[arg(default_value_t = node::DEFAULT_MAILBOX_SIZE)]
+    #[arg(default_value_t = telegraft_types::DEFAULT_MAILBOX_SIZE)]
     mailbox_size: usize,
     /// Address to listen on for clients.
     #[arg(long, value_name = "ADDRESS", help_heading = heading::NETWORK)]
@@ -198,7 +198,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     let round_trips = args.rtt_to.iter().cloned().collect();
     let conditions = Conditions::from(&args.conditions);
     let timing = args.timing.checked(&conditions)?;
-    conditions.apply(round_trips, &mut env);
+    telegraft_cluster::testbed::conditions::apply(conditions, round_trips, &mut env);
     let runtime = runtime::node()?;
     let joined = if args.join.is_empty() {
         None

@@ -9,11 +9,11 @@ use std::time::Duration;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, Command};
-use telegraft_cluster::say;
 use telegraft_formats::settings;
 use telegraft_formats::settings::sites::Form;
 use telegraft_formats::settings::{Added, Kind, Setting, Topic, Value};
 use telegraft_formats::suite::Overrides;
+use telegraft_types::say;
 
 use crate::exit::Failure;
 use crate::help::heading;

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use telegraft_analysis::AnalysisError;
 use telegraft_analysis::report::{self, Arguments, Draft};
-use telegraft_cluster::say;
 use telegraft_formats::results::{ResultDir, ResultsError, RunVerdict};
+use telegraft_types::say;
 
 use crate::args::Format;
 use crate::exit::{Exit, Failure};

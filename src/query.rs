@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use telegraft_analysis::report::query::{Filter, Output, Query, QueryError, is_saved_table};
 use telegraft_analysis::report::{Arguments, is_user_table};
-use telegraft_cluster::say;
+use telegraft_types::say;
 
 use crate::exit::{Exit, Failure};
 use crate::user_table::UserTableArgs;

@@ -8,8 +8,8 @@ use telegraft_analysis::report::{
     self, Arguments, ForeignReport, default_out, is_criterion, is_user_table, write_paper,
 };
 use telegraft_analysis::write_up::{self, Outcome};
-use telegraft_cluster::say;
 use telegraft_formats::workload::counted;
+use telegraft_types::say;
 
 use crate::args::{Format, PercentileArgs};
 use crate::exit::{Exit, Failure};

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use telegraft_cluster::node::{ElectionTimeout, Mailbox};
-use telegraft_cluster::say;
 use telegraft_formats::results::stress::{FaultKind, Judgement};
 use telegraft_formats::settings::Added;
 use telegraft_formats::workload::units::parse_duration;
 use telegraft_loadgen::jobs::stress;
 use telegraft_loadgen::jobs::stress::situations::{self, Outcome};
 use telegraft_loadgen::jobs::stress::{Job, StressError, StressResult, UsageError};
+use telegraft_types::say;
 
 use crate::agent::HostArgs;
 use crate::args::{self, Format};

@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use telegraft_cluster::node::{ElectionTimeout, Timing};
-use telegraft_cluster::say;
-use telegraft_cluster::testbed::conditions::Conditions;
 use telegraft_formats::settings::check_delays;
 use telegraft_formats::workload::units::parse_duration;
+use telegraft_types::{Conditions, say};
 
 use crate::exit::Failure;
 use crate::help::heading;

@@ -54,7 +54,6 @@ pub mod http;
 pub mod log;
 pub mod node;
 mod shell;
-pub mod stderr;
 pub mod testbed;
 pub mod tls;
 mod usage;

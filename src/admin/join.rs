@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use telegraft_cluster::http::NodeStatus;
 use telegraft_cluster::http::api::MemberWanted;
-use telegraft_cluster::say;
 use telegraft_formats::workload::units::parse_duration;
+use telegraft_types::say;
 
 use super::change::{Change, Retry};
 use super::make_change;

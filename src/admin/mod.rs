@@ -20,9 +20,9 @@ pub(crate) use target::TargetOptions;
 use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::http::api::MemberWanted;
 use telegraft_cluster::http::{MemberStatus, NodeStatus};
-use telegraft_cluster::say;
 use telegraft_cluster::tls::Right;
 use telegraft_generator::driver::telegraft::target::parse_target;
+use telegraft_types::say;
 
 use crate::args::Format;
 use crate::exit::{Exit, Failure};

@@ -14,9 +14,9 @@ use telegraft_cluster::http::Origin;
 use telegraft_cluster::local::{Links, LocalCluster, LocalOptions, Replica};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
-use telegraft_cluster::say;
 use telegraft_cluster::tls::{ClientCerts, ReplicaCerts, Right};
 use telegraft_formats::settings::check_delays;
+use telegraft_types::say;
 use tokio::sync::{mpsc, watch};
 
 use crate::admin::TargetOptions;

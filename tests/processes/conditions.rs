@@ -3,8 +3,8 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use telegraft_cluster::testbed::conditions::{Conditions, Network};
 use telegraft_formats::results::{AuditResult, ClusterRow, LatencyUs, ReplicaRole};
+use telegraft_types::{Conditions, Network};
 use tempfile::TempDir;
 
 use crate::chat::Chat;

@@ -11,9 +11,10 @@ use hyper::body::{Body as _, Incoming};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::http::response;
 use hyper_util::rt::TokioIo;
+use telegraft_types::MAX_LIMIT;
 
 use super::Server;
-use crate::http::{MAX_BODY_BYTES, MAX_LIMIT};
+use crate::http::MAX_BODY_BYTES;
 
 /// The longest answer, in bytes. A full page of the longest messages fits.
 pub const MAX_ANSWER_BYTES: usize = MAX_LIMIT * MAX_BODY_BYTES;

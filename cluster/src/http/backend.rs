@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{MaybeDone, join_all, maybe_done};
-use serde::{Deserialize, Serialize};
+use telegraft_types::Consistency;
 
 use super::api::{LeaderInfo, NodeStatus};
 use super::departure::Departure;
@@ -21,34 +21,6 @@ use crate::raft::{LogIndex, NodeId};
 
 /// The most members of a cluster. Each member costs the leader a connection and a copy of every message.
 pub const MAX_MEMBERS: usize = 100;
-
-/// How fresh the answer to a read must be.
-#[derive(
-    Clone,
-    Copy,
-    Debug,
-    Default,
-    PartialEq,
-    Eq,
-    Serialize,
-    Deserialize,
-    strum::Display,
-    strum::EnumString,
-    strum::VariantNames,
-)]
-#[serde(rename_all = "lowercase")]
-#[strum(serialize_all = "lowercase")]
-pub enum Consistency {
-    /// The answer includes every write that was acknowledged before the read began. This takes a round of
-    /// heartbeats.
-    #[default]
-    Linearizable,
-    /// Like `Linearizable`, as long as the leader's lease holds. The lease relies on the machine's clock, which must
-    /// also run while a virtual machine is paused.
-    Lease,
-    /// The answer includes what this replica has applied.
-    Local,
-}
 
 /// A change of the cluster's members that an operator asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]

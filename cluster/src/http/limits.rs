@@ -4,8 +4,6 @@ use std::time::Duration;
 
 /// The most items in a page if the request has no `limit`.
 pub const DEFAULT_LIMIT: usize = 100;
-/// The highest `limit` of a page, in items.
-pub const MAX_LIMIT: usize = 1000;
 /// The longest text of a message, in bytes of UTF-8.
 pub const MAX_MESSAGE_BYTES: usize = 64 << 10;
 /// The longest body of a request, in bytes. The longest message fits even if each of its bytes is escaped

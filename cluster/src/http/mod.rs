@@ -75,12 +75,11 @@ mod socket;
 pub use api::{LeaderInfo, MemberStatus, NodeStatus, PeerError, PeerStatus};
 pub use backend::NewSend;
 pub(crate) use backend::WriteResult;
-pub use backend::{Backend, ChangeRefused, Consistency, MAX_MEMBERS, MemberChange};
+pub use backend::{Backend, ChangeRefused, MAX_MEMBERS, MemberChange};
 pub use departure::Departure;
 pub use guard::Access;
 pub use limits::{
-    DEFAULT_LIMIT, HttpOptions, MAX_BODY_BYTES, MAX_HEAD_BYTES, MAX_LIMIT, MAX_MESSAGE_BYTES,
-    MAX_URI_BYTES,
+    DEFAULT_LIMIT, HttpOptions, MAX_BODY_BYTES, MAX_HEAD_BYTES, MAX_MESSAGE_BYTES, MAX_URI_BYTES,
 };
 pub use listen::{Behind, Delivery, Listen, ListenError};
 pub(crate) use listen::{MAX_SILENCE, MAX_SUBSCRIPTIONS};
@@ -91,6 +90,7 @@ pub use read_answer::{MessageStream, ReadAnswer, ReadResult};
 pub use refusal::Refusal;
 #[cfg(feature = "simulation")]
 pub use simulated::SimServer;
+pub use telegraft_types::Consistency;
 
 use std::future::Future;
 use std::io::Result;

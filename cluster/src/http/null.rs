@@ -11,9 +11,10 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use telegraft_types::Consistency;
 
 use super::api::{LeaderInfo, MemberStatus, NodeStatus};
-use super::backend::{Backend, Consistency, NewSend};
+use super::backend::{Backend, NewSend};
 use super::limits::MAX_MESSAGE_BYTES;
 use super::read_answer::ReadResult;
 use super::refusal::Refusal;

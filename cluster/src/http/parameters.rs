@@ -2,10 +2,10 @@
 
 use percent_encoding::percent_decode_str;
 use strum::{Display, EnumString};
+use telegraft_types::{Consistency, MAX_LIMIT};
 
 use super::action::check_name;
-use super::backend::Consistency;
-use super::limits::{DEFAULT_LIMIT, MAX_LIMIT};
+use super::limits::DEFAULT_LIMIT;
 use super::number::id;
 use super::problem::{Failure, quote};
 use super::route::{Read, Route};

@@ -3,8 +3,8 @@
 use std::fmt;
 
 use bytes::BytesMut;
+use telegraft_types::MAX_LIMIT;
 
-use super::limits::MAX_LIMIT;
 use super::listen::ListenError;
 use super::refusal::Refusal;
 use crate::chat::{Answer, BeyondEnd, ChatMessage, Found, Query, QueryError};

@@ -90,34 +90,11 @@ pub(crate) use lease_note::LeaseNote;
 pub(crate) use missing_segment::MissingSegment;
 pub(crate) use notices::{LastCopy, Lost, Notice, StaleCopy};
 pub use reader::LogReader;
+pub use telegraft_types::Durability;
 pub use writer::{Log, Written};
 
 use crate::codec::DecodeError;
 use crate::raft::{LogIndex, Restored};
-
-/// Whether the log waits until a write is on stable storage.
-#[derive(
-    Clone,
-    Copy,
-    Debug,
-    Default,
-    PartialEq,
-    Eq,
-    serde::Serialize,
-    serde::Deserialize,
-    strum::Display,
-    strum::EnumString,
-    strum::VariantNames,
-)]
-#[serde(rename_all = "lowercase")]
-#[strum(serialize_all = "lowercase")]
-pub enum Durability {
-    /// The log calls fdatasync before it acknowledges a write.
-    #[default]
-    Fsync,
-    /// The log does not sync. Acknowledged writes survive a killed process, but not a power cut.
-    None,
-}
 
 /// How a log is opened.
 #[derive(Clone, Debug)]

@@ -69,14 +69,11 @@ pub use handle::Node;
 pub use peers::loss::Loss;
 pub use run::{http_threads, run};
 pub use settings::advertise::Advertise;
-pub use settings::bounds::{Bounds, DEFAULT_MAILBOX_SIZE, MAX_BATCH, MAX_MAILBOX_SIZE};
+pub use settings::bounds::Bounds;
 pub use settings::process::{RunOptions, cluster_in, default_cluster_id};
-pub use settings::timing::{ElectionTimeout, Timing, TimingError};
-pub use settings::{
-    DEFAULT_SEGMENT_BYTES, ELECTION_TIMEOUT, Limits, MIN_SEGMENT_BYTES, Mailbox, Retention,
-    Settings,
-};
+pub use settings::{DEFAULT_SEGMENT_BYTES, Limits, MIN_SEGMENT_BYTES, Retention, Settings};
 pub(crate) use shared::health::DiskTrouble;
 pub use start::{Running, start};
 pub(crate) use storage::directory::refuse_if_last_copy;
 pub use storage::survivor::Survivor;
+pub use telegraft_types::{ElectionTimeout, Mailbox, Timing, TimingError};

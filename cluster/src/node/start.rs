@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
+use telegraft_types::{LONGEST_ADVISED_TIMEOUT, MAX_BATCH};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinHandle;
 
@@ -25,9 +26,7 @@ use super::peers::transfers::Transfers;
 use super::peers::wire::Transfer;
 use super::peers::{Peers, given_peers, links};
 use super::settings::Settings;
-use super::settings::bounds::MAX_BATCH;
 use super::settings::bounds::MAX_WINDOW_BYTES;
-use super::settings::timing::LONGEST_ADVISED_TIMEOUT;
 use super::shared::context::Context;
 use super::shared::metrics::LastingCounters;
 use super::shared::state::{Applied, Roster, View};

@@ -349,7 +349,10 @@ fn the_page_has_the_limits_of_the_server() {
         ("body of a request", bytes(http::MAX_BODY_BYTES)),
         ("path and query", bytes(http::MAX_URI_BYTES)),
         ("head of a request", bytes(http::MAX_HEAD_BYTES)),
-        ("page", format!("{} items", grouped(http::MAX_LIMIT))),
+        (
+            "page",
+            format!("{} items", grouped(telegraft_types::MAX_LIMIT)),
+        ),
         ("time to answer a request", format!("{deadline:?}")),
         (
             "time for a client to send the head of a request",

@@ -7,7 +7,8 @@ use serde_json::json;
 use telegraft_cluster::chat::{
     Action, Answer, ChatMessage, Digest, DigestAt, Outcome, Page, Query, QueryError, SessionKey,
 };
-use telegraft_cluster::http::{Consistency, DEFAULT_LIMIT, MAX_LIMIT, api};
+use telegraft_cluster::http::{Consistency, DEFAULT_LIMIT, api};
+use telegraft_types::MAX_LIMIT;
 
 use crate::http_support::{Client, Fake, Reply, Server, post};
 

@@ -799,7 +799,7 @@ fn the_replica_that_leads_first_does_not_wait_for_an_election_timeout() {
                 .await;
         }
         assert_eq!(cluster.leader().await, 2);
-        assert!(started.elapsed() < node::ELECTION_TIMEOUT);
+        assert!(started.elapsed() < telegraft_types::ELECTION_TIMEOUT);
         // It has asked two voters in one election.
         let metrics = cluster.nodes[&2].0.metrics();
         assert!(

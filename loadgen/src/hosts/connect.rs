@@ -19,11 +19,11 @@ use std::{env, thread};
 use indicatif::HumanBytes;
 use memchr::memmem;
 use rustix::process::{Pid, Signal, kill_process_group};
-use telegraft_cluster::say;
 use telegraft_formats::results::logins::host_names;
 use telegraft_formats::suite::HostList;
 use telegraft_formats::workload::printable;
 use telegraft_generator::stop::Stop;
+use telegraft_types::say;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::channel::{Channel, EndReason, Message};

@@ -4,7 +4,7 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
-use telegraft_cluster::say;
+use telegraft_types::say;
 
 use crate::threads::lock;
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use telegraft_cluster::say;
 use telegraft_formats::results::Testbed;
 use telegraft_formats::settings::{Added, timeout_advice};
 use telegraft_formats::systems::System;
+use telegraft_types::say;
 
 use super::survey::Survey;
 

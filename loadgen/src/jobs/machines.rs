@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use telegraft_cluster::local::LocalError;
 use telegraft_cluster::log::Durability;
-use telegraft_cluster::say;
 use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
 use telegraft_formats::results::{BuildInfo, Environment, ResultDir, ResultsError, Testbed};
 use telegraft_formats::suite::{self, HostList, JobOptions, Suite};
@@ -17,6 +16,7 @@ use telegraft_formats::workload::counted;
 use telegraft_generator::driver;
 use telegraft_generator::driver::{Installed, NotInstalled, Programs, find};
 use telegraft_generator::engine::Stop;
+use telegraft_types::say;
 use tempfile::TempDir;
 
 use super::program_files::Build;

@@ -30,7 +30,6 @@ pub(crate) use machines::{JobContext, Machines};
 pub(crate) use progress::Progress;
 use rand::TryRng as _;
 use rand::rngs::SysRng;
-use telegraft_cluster::say;
 use telegraft_formats::results::{BuildInfo, Environment, ResultDir, ResultsError};
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
@@ -38,6 +37,7 @@ use telegraft_formats::workload::bounds::{MAX_DURATION, SPEED};
 use telegraft_formats::workload::units::rounded_duration_text;
 use telegraft_formats::workload::{Arrival, Workload, counted};
 use telegraft_generator::plan::Scenario;
+use telegraft_types::say;
 
 /// The parent of all result directories that the user did not name.
 const RESULTS: &str = "results";

@@ -8,13 +8,13 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::say;
 use telegraft_formats::home;
 use telegraft_formats::results::{ResultDir, ResultsError};
 use telegraft_formats::suite::SuiteError;
 use telegraft_formats::workload::trace::{SetUp, is_recording};
 use telegraft_formats::workload::{Arrival, Workload};
 use telegraft_generator::plan::Replay;
+use telegraft_types::say;
 
 use super::ResumeError;
 

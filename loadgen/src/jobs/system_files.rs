@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::Path;
 
-use telegraft_cluster::say;
 use telegraft_formats::results::cause::{DELAYED_ACK, DELAYED_ACK_ADVICE};
 use telegraft_formats::results::{Measurement, ResultDir, ResultsError, RunLine, SystemRecord};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::counted;
 use telegraft_generator::engine::Stop;
+use telegraft_types::say;
 
 use super::program_files::{Build, Change};
 use super::run::RunError;

@@ -6,9 +6,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use telegraft_cluster::local::{
-    CpuLimiter, LinkCounts, LinkFault, LocalCluster, LocalError, LocalOptions, Replica,
+    CpuLimiter, LinkFault, LocalCluster, LocalError, LocalOptions, Replica,
 };
 use telegraft_cluster::raft::NodeId;
+use telegraft_types::LinkCounts;
 
 use super::keep::copy_replica_data;
 use super::{Launcher, Launching, ProcessCommand, combine_faults, delay_links};

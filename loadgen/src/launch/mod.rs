@@ -15,9 +15,10 @@ use std::time::Duration;
 use machine::MachineUse;
 pub(crate) use spec::Spec;
 use telegraft_cluster::env::BoxFuture;
-use telegraft_cluster::local::{CpuLimiter, LinkCounts, LinkFault, LocalError, Replica};
+use telegraft_cluster::local::{CpuLimiter, LinkFault, LocalError, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_generator::stop::Stop;
+use telegraft_types::LinkCounts;
 use tokio::time::Instant;
 
 /// An asynchronous operation of a [`Launcher`].

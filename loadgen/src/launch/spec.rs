@@ -7,12 +7,12 @@ use serde::{Deserialize, Serialize};
 use telegraft_cluster::local::{DiskLimit, LinkFault, Links, LocalOptions};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::{Mailbox, Retention, http_threads};
-use telegraft_cluster::testbed::conditions::Conditions;
 use telegraft_formats::places::Places;
 use telegraft_formats::settings::Added;
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::Tls;
 use telegraft_generator::driver;
+use telegraft_types::Conditions;
 
 /// How long a fresh cluster may take to start and elect a leader.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);

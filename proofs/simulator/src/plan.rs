@@ -6,10 +6,9 @@ use std::time::Duration;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use telegraft_cluster::chat::SessionLimits;
-use telegraft_cluster::node::{
-    Bounds, DEFAULT_MAILBOX_SIZE, Limits, MAX_BATCH, Mailbox, Retention,
-};
+use telegraft_cluster::node::{Bounds, Limits, Mailbox, Retention};
 use telegraft_cluster::testbed::sim::Cut;
+use telegraft_types::{DEFAULT_MAILBOX_SIZE, MAX_BATCH};
 
 use crate::fault::{Disks, Fault, Shape, Target};
 use crate::overload::Overload;

@@ -5,8 +5,9 @@ use std::time::Duration;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt, SeedableRng};
-use telegraft_cluster::node::{ELECTION_TIMEOUT, ElectionTimeout};
+use telegraft_cluster::node::ElectionTimeout;
 use telegraft_cluster::raft::NodeId;
+use telegraft_types::ELECTION_TIMEOUT;
 
 /// Separates these draws from the others of the seed, so that a change here moves no fault.
 const STREAM: u64 = 0x71e0_0075_71e0_0075;

@@ -6,7 +6,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use telegraft_cluster::say;
+use telegraft_types::say;
 use tempfile::NamedTempFile;
 use tokio::task::JoinSet;
 

@@ -4,10 +4,11 @@ use std::borrow::Cow;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use telegraft_types::Consistency;
 use tokio_tungstenite::tungstenite::Utf8Bytes;
 
 use crate::http::action::{check_id, check_object, message_body};
-use crate::http::backend::{Consistency, NewSend};
+use crate::http::backend::NewSend;
 use crate::http::headers::session_key;
 use crate::http::number;
 use crate::http::parameters::{Parameters, ReadRequest};

@@ -4,11 +4,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use telegraft_types::LONGEST_PROMISE;
 use tokio::task::JoinHandle;
 
 use crate::env::{Env, blocking};
 use crate::log::LeaseNote;
-use crate::node::settings::timing::LONGEST_PROMISE;
 use crate::raft::{Body, Message, NodeId, Status};
 
 /// Writes a [`LeaseNote`] for each leader that needs less than the longest promise.

@@ -6,6 +6,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
+use telegraft_types::Mailbox as Kind;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
 
@@ -14,7 +15,6 @@ use crate::chat::Query;
 use crate::http::{MemberChange, Refusal};
 use crate::log::{LogError, StaleCopy};
 use crate::node::Bounds;
-use crate::node::settings::Mailbox as Kind;
 use crate::raft::{Completion, Entry, LogIndex, Message, NodeId, ReadMode, Status};
 use crate::time::Time;
 

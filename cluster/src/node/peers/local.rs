@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Mutex;
 
+use telegraft_types::Timing;
 use tokio::sync::{Notify, mpsc};
 
 use super::loss::Loss;
 use super::wire::Transfer;
 use crate::log::{Identity, KnownPeers, StaleCopy};
 use crate::node::mailboxes::applier::ApplierRequest;
-use crate::node::settings::timing::Timing;
 use crate::node::shared::context::Context;
 use crate::raft::NodeId;
 

@@ -1,12 +1,7 @@
 //! How much the actors take at once, and how much may wait for them.
 
-/// The default and the largest batch, in messages. This many requests fit into one AppendEntries, and take less than a
-/// millisecond, so they do not delay heartbeats.
-pub const MAX_BATCH: usize = 1024;
-/// The default for the most client requests that wait in the consensus actor's mailbox.
-pub const DEFAULT_MAILBOX_SIZE: usize = 4096;
-/// The largest allowed size of the consensus actor's mailbox, in requests.
-pub const MAX_MAILBOX_SIZE: usize = 65_536;
+use telegraft_types::{DEFAULT_MAILBOX_SIZE, MAX_BATCH, MAX_MAILBOX_SIZE};
+
 /// The most proposals that are not committed yet, or not durable on the leader's own disk, in bytes.
 /// These are 100,000 messages of 128 bytes, far more than all clients together have open. The bound
 /// limits the memory that a hanging disk takes. It is half of

@@ -3,10 +3,11 @@
 pub(super) mod advertise;
 pub(super) mod bounds;
 pub(super) mod process;
-pub(super) mod timing;
 
 use std::path::PathBuf;
 use std::time::Duration;
+
+use telegraft_types::{Mailbox, Timing};
 
 use super::peers::loss::Loss;
 use crate::chat::SessionLimits;
@@ -14,40 +15,12 @@ use crate::log::Durability;
 use crate::raft::{Configuration, NodeId};
 use advertise::Advertise;
 use bounds::Bounds;
-use timing::Timing;
 
-/// The default for the shortest election timeout. It lets a failover end within two seconds, even if the first election
-/// is split. A busy machine delays messages by far less than this.
-pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
 /// The default size of a log segment, in bytes. It takes a few seconds to fill at full speed, so the next
 /// segment is always ready in time.
 pub const DEFAULT_SEGMENT_BYTES: u64 = 32 << 20;
 /// The smallest size of a log segment, in bytes. The longest message fits into it.
 pub const MIN_SEGMENT_BYTES: u64 = 128 << 10;
-
-/// How the consensus actor takes its messages.
-#[derive(
-    Clone,
-    Copy,
-    Debug,
-    Default,
-    PartialEq,
-    Eq,
-    serde::Serialize,
-    serde::Deserialize,
-    strum::Display,
-    strum::EnumString,
-    strum::VariantNames,
-)]
-#[serde(rename_all = "lowercase")]
-#[strum(serialize_all = "lowercase")]
-pub enum Mailbox {
-    /// Lanes with priorities: log completions, peers, timeouts, clients.
-    #[default]
-    Lanes,
-    /// One plain queue, first in, first out.
-    Fifo,
-}
 
 /// The settings of a replica, for [`start`](super::start) and [`run`](super::run).
 #[derive(Clone, Debug)]

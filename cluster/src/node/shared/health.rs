@@ -5,8 +5,9 @@ use std::sync::RwLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use telegraft_types::ELECTION_TIMEOUT;
+
 use crate::http::Behind;
-use crate::node::settings::ELECTION_TIMEOUT;
 use crate::raft::LogIndex;
 use crate::time::Time;
 

@@ -4,6 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use telegraft_types::LONGEST_PROMISE;
+
 use super::checkpoints::{self, Start};
 use crate::chat::{Chat, Command};
 use crate::env::{Disk, Env};
@@ -13,7 +15,6 @@ use crate::log::{
 };
 use crate::node::error::NodeError;
 use crate::node::settings::Settings;
-use crate::node::settings::timing::LONGEST_PROMISE;
 use crate::raft::Restored;
 
 /// An open data directory.

@@ -9,11 +9,12 @@ use std::time::Duration;
 use bytes::{Bytes, BytesMut};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
+use telegraft_types::Network;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, duplex, split};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use super::{Network, TIMERS_PER_CONNECTION};
+use super::TIMERS_PER_CONNECTION;
 use crate::env::{BoxFuture, DescriptorPermit, Stream, Transport, guarded};
 use crate::testbed::timer::Timer;
 

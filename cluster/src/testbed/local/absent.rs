@@ -103,7 +103,7 @@ impl LocalCluster {
                      without the earlier messages. If so, {RESTORE_ADVICE}"
                 )));
             }
-            crate::say!(
+            telegraft_types::say!(
                 "⚠ A replica is not ready, and the others have not met it. If they have lost their data, the cluster serves \
                  without the earlier messages. Check `telegraft admin status` before you write to it."
             );

@@ -4,11 +4,12 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
+use telegraft_types::Conditions;
+
 use super::namespaces::Network;
 use super::{LocalCluster, Member, System};
 use crate::node::{Retention, http_threads};
 use crate::raft::NodeId;
-use crate::testbed::conditions::Conditions;
 
 /// The arguments with which a replica gets its conditions.
 fn condition_arguments(conditions: &Conditions) -> Vec<String> {

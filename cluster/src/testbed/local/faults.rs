@@ -1,8 +1,9 @@
 //! Faults of links and disks, for clusters that were started with such links and disks.
 
+use telegraft_types::LinkCounts;
 use tokio::sync::watch;
 
-use super::links::{FaultLinks, Hold, LinkCounts, LinkFault};
+use super::links::{FaultLinks, Hold, LinkFault};
 use super::namespaces::Network;
 use super::{LocalCluster, LocalError};
 use crate::raft::NodeId;

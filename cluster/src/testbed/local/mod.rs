@@ -39,7 +39,7 @@ pub use error::LocalError;
 pub use grow::Followed;
 pub use limiter::CpuLimiter;
 pub use links::Hold;
-pub use links::{LinkCounts, LinkCut, LinkFault, Links};
+pub use links::{LinkCut, LinkFault, Links};
 pub use lock::MachineLock;
 pub use namespaces::{ToolError, can_count_cuts, can_use_namespaces};
 pub use options::{LocalOptions, System, this_program};
@@ -265,7 +265,7 @@ impl LocalCluster {
     fn warn_of_missing_segments(&self) {
         for Member { replica, .. } in &self.members {
             if let Some(missing) = MissingSegment::find(&FsDisk, &replica.data_dir) {
-                crate::say!("⚠ Replica {}: {missing}.", replica.id);
+                telegraft_types::say!("⚠ Replica {}: {missing}.", replica.id);
             }
         }
     }

@@ -8,13 +8,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustix::process::{DumpableBehavior, dumpable_behavior};
+use telegraft_types::{Conditions, Uneven};
 
 use super::ports::LOOPBACK;
 use super::{DiskLimit, Links, LocalError, Program};
 use crate::env::{Disk, FsDisk};
 use crate::log::Durability;
 use crate::node::{Mailbox, Retention};
-use crate::testbed::conditions::{Conditions, Uneven};
 
 /// The program that the cluster's processes run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -12,9 +12,9 @@ use std::process::{Child, Command};
 use std::sync::{Mutex, PoisonError, mpsc};
 
 use rustix::process::{Signal, set_parent_process_death_signal};
+use telegraft_types::say;
 
 use super::command::NAME;
-use crate::say;
 
 /// A command to start, and the channel that returns its process.
 type Request = (Command, mpsc::Sender<io::Result<Child>>);

@@ -227,7 +227,7 @@ fn reserve_logged(
         if let Some(lease) = lease {
             peer_leases.insert(*id, lease);
         } else {
-            crate::say!(
+            telegraft_types::say!(
                 "⚠ Replica {id} is a member, but does not start: its peer address {address} is \
                  taken, or is not an address of this machine's loopback interface."
             );

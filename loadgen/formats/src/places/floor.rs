@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use telegraft_cluster::http::Consistency;
-use telegraft_cluster::raft::NodeId;
+use telegraft_types::{Consistency, NodeId};
 
 use super::Places;
 use crate::workload::Targets;

@@ -11,11 +11,10 @@ pub(crate) mod unit;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use telegraft_types::{ElectionTimeout, MAX_ROUND_TRIP, MAX_SYNC_TIME, NodeId, Uneven};
+
 pub use floor::Even;
 pub use matrix::{MatrixError, read_matrix};
-use telegraft_cluster::node::ElectionTimeout;
-use telegraft_cluster::raft::NodeId;
-use telegraft_cluster::testbed::conditions::{MAX_ROUND_TRIP, MAX_SYNC_TIME, Uneven};
 
 use crate::settings::sites::{self, RoundTrips, WORLD};
 use crate::settings::{Added, MAX_DELAY, NO_CONDITION, Setting, TooSlow, Topic, Value};

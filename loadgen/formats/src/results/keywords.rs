@@ -10,8 +10,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use strum::{EnumString, IntoStaticStr, ParseError};
-use telegraft_cluster::http::Consistency;
-use telegraft_cluster::node::Mailbox;
+use telegraft_types::{Consistency, Mailbox};
 
 use crate::systems::System;
 pub use crate::workload::ArrivalModel;

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process;
 
 use rustix::io::Errno;
-use telegraft_cluster::say;
+use telegraft_types::say;
 
 use super::environment::host;
 use super::error::ResultsError;

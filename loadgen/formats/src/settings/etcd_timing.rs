@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use telegraft_cluster::node::ElectionTimeout;
+use telegraft_types::ElectionTimeout;
 
 use super::Added;
 

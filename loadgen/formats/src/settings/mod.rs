@@ -187,9 +187,9 @@ impl Setting {
 #[cfg(test)]
 mod tests {
     use strum::VariantNames;
-    use telegraft_cluster::http::Consistency;
-    use telegraft_cluster::log::Durability;
-    use telegraft_cluster::node::Mailbox;
+    use telegraft_types::Consistency;
+    use telegraft_types::Durability;
+    use telegraft_types::Mailbox;
 
     use super::*;
     use crate::workload::{Targets, Tls, Transport};

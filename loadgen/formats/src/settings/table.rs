@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use strum::{EnumString, IntoStaticStr, VariantArray};
-use telegraft_cluster::http::Consistency;
-use telegraft_cluster::node::{DEFAULT_MAILBOX_SIZE, MAX_BATCH, MAX_MAILBOX_SIZE};
+use telegraft_types::{Consistency, DEFAULT_MAILBOX_SIZE, MAX_BATCH, MAX_MAILBOX_SIZE};
 
 use super::timing::MAX_DELAY;
 use super::value::{ALL_CPUS, DEFAULT};

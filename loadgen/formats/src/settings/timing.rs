@@ -3,8 +3,10 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use telegraft_cluster::node::{ELECTION_TIMEOUT, ElectionTimeout, Timing, TimingError};
-use telegraft_cluster::testbed::conditions::{Conditions, MAX_ROUND_TRIP, MAX_SYNC_TIME};
+use telegraft_types::{
+    Conditions, ELECTION_TIMEOUT, ElectionTimeout, MAX_ROUND_TRIP, MAX_SYNC_TIME, Timing,
+    TimingError,
+};
 
 use super::{Added, Setting, Value, etcd_timing};
 use crate::systems::{ElectionTimer, Promise, System};

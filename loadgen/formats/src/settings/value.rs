@@ -4,8 +4,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use telegraft_cluster::node::{ElectionTimeout, TimingError};
-use telegraft_cluster::testbed::conditions::MIN_BYTES_PER_S;
+use telegraft_types::{ElectionTimeout, MIN_BYTES_PER_S, TimingError};
 
 use crate::settings::sites::{BadText, Form};
 use crate::workload::bounds::{BANDWIDTH, MAX_RATE, MIN_RATE};

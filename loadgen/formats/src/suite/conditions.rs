@@ -5,7 +5,7 @@ use std::num::NonZeroU64;
 use std::time::Duration;
 
 use strum::{Display, EnumString, IntoStaticStr, VariantNames};
-use telegraft_cluster::testbed::conditions::{Conditions as ClusterConditions, Network};
+use telegraft_types::{Conditions as ClusterConditions, Network};
 
 use super::document::{Invalid, Item, Table};
 use super::{Overrides, SuiteError, sweep};

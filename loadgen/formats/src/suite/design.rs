@@ -1,9 +1,7 @@
 //! The configurations of a suite: every system with every replica count, workload and swept value,
 //! and then those of the suite's parts.
 
-use telegraft_cluster::http::Consistency;
-use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::Mailbox;
+use telegraft_types::{Consistency, Durability, Mailbox};
 
 use super::fields::word_value;
 use super::sweep::Combination;

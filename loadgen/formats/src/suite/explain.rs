@@ -4,7 +4,7 @@ use std::fmt::{Display, Write as _};
 use std::path::Path;
 use std::time::Duration;
 
-use telegraft_cluster::http::Consistency;
+use telegraft_types::Consistency;
 
 use super::forecast::{RoomSizes, arrivals, operation_mix, room_sizes, spans};
 use crate::workload::text::with_decimals;

@@ -3,8 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::Mailbox;
+use telegraft_types::{Durability, Mailbox};
 
 use super::built_in;
 use super::document::{Invalid, Table};

@@ -42,6 +42,8 @@ mod write;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use telegraft_types::{Consistency, Durability, Mailbox};
+
 pub use built_in::{BuiltIn, built_in_suites, built_in_workloads};
 pub use conditions::{ConditionOverrides, Conditions, Distance};
 pub use design::{Part, configuration_name};
@@ -59,9 +61,6 @@ pub use stages::needed_for_stages;
 pub use stress::Stress;
 pub use sweep::Sweep;
 pub use system_file::load_system;
-use telegraft_cluster::http::Consistency;
-use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::Mailbox;
 pub use write::{store, stored_fields, stored_text};
 
 use crate::settings::Setting;

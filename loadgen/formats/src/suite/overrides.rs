@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::path::{self, Path};
 use std::time::Duration;
 
-use telegraft_cluster::http::Consistency;
+use telegraft_types::Consistency;
 
 use super::DEFAULT_MAX_ERRORS;
 use super::read::DEFAULT_TRACE_BYTES;

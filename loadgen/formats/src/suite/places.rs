@@ -1,6 +1,6 @@
 //! Reads a suite's sites and placement, and checks that they fit together.
 
-use telegraft_cluster::log::Durability;
+use telegraft_types::Durability;
 
 use super::document::{Invalid, Item, Table};
 use super::{RunSettings, SuiteError, Sweep, round_trips};

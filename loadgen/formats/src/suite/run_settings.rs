@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::Mailbox;
+use telegraft_types::{Durability, Mailbox};
 
 use super::{Conditions, Suite, configuration_name};
 use crate::places::Places;

@@ -3,9 +3,7 @@
 use std::env;
 use std::path::PathBuf;
 
-use telegraft_cluster::http::Consistency;
-use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::Mailbox;
+use telegraft_types::{Consistency, Durability, Mailbox};
 
 use super::{Promise, Promises};
 use crate::home;

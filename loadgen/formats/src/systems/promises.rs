@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use strum::{EnumString, IntoStaticStr, VariantArray};
-use telegraft_cluster::http::Consistency;
+use telegraft_types::Consistency;
 
 use crate::workload::{Arrival, Kind, Workload};
 

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use telegraft_cluster::testbed::conditions::MIN_BYTES_PER_S;
+use telegraft_types::MIN_BYTES_PER_S;
 
 /// Clients of a closed loop, or connections of an open one. One process can open about ten
 /// thousand.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use strum::{Display, EnumString, IntoStaticStr, VariantArray, VariantNames};
-use telegraft_cluster::http::Consistency;
+use telegraft_types::Consistency;
 
 use super::UnknownName;
 use crate::workload::Kind;

@@ -13,9 +13,10 @@ use std::time::Duration;
 use futures_util::future::select_ok;
 use telegraft_cluster::client::distance::limit_at;
 use telegraft_cluster::env::BoxFuture;
+use telegraft_cluster::http::Consistency;
 use telegraft_cluster::http::api::{self, Message};
-use telegraft_cluster::http::{Consistency, MAX_LIMIT};
 use telegraft_formats::workload::{Share, Targets};
+use telegraft_types::MAX_LIMIT;
 use tokio::sync::OnceCell;
 use tokio::time::{sleep, timeout};
 

@@ -20,10 +20,11 @@ use serde_json::json;
 use telegraft_cluster::client::CONNECT_TIMEOUT;
 use telegraft_cluster::client::distance::{limit_at, margin};
 use telegraft_cluster::env::BoxFuture;
-use telegraft_cluster::http::{Consistency, MAX_LIMIT};
+use telegraft_cluster::http::Consistency;
 use telegraft_cluster::local::{LocalOptions, NotReady, Program, Replica};
 use telegraft_cluster::log::Durability;
 use telegraft_formats::settings::Added;
+use telegraft_types::MAX_LIMIT;
 use tokio::time::{sleep, timeout};
 
 use super::multiplexed::{self, Connection, Outgoing, Range};

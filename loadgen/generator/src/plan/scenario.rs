@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use telegraft_cluster::say;
 use telegraft_formats::workload::spreadsheet::names_as_text;
 use telegraft_formats::workload::trace::{
     SetUp, SetUpRoom, Trace, TraceError, median_send_bytes, read_selected,
 };
 use telegraft_formats::workload::{Arrival, Kind, Popularity, Population, Step, Targets, Workload};
+use telegraft_types::say;
 
 use crate::plan::timeline::scale_by_speed;
 use crate::plan::{ClientPlan, Drawn, Mix, People, Rate, StepSource, Timeline};

@@ -19,10 +19,10 @@ use indicatif::HumanBytes;
 pub(crate) use selection::SCRIPT_EXTENSIONS;
 use selection::Selection;
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::say;
 use telegraft_formats::suite::{HostList, SuiteError};
 use telegraft_formats::systems::{OPTIONAL_PARTS, Promises, System, SystemFile};
 use telegraft_formats::workload::counted;
+use telegraft_types::say;
 
 use super::channel::{Pending, QUEUE_CAPACITY};
 use super::meter::CopyProgress;

@@ -11,13 +11,13 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use rustix::fs::{MemfdFlags, memfd_create};
-use telegraft_cluster::say;
 use telegraft_formats::results::{ResultDir, RunRow, SAME_BUILD};
 use telegraft_formats::settings::{Setting, Value};
 use telegraft_formats::suite::{Overrides, SuiteError};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::printable;
 use telegraft_generator::driver::{Installed, NotInstalled};
+use telegraft_types::say;
 use tokio::time::{Instant, sleep};
 
 use super::Job;

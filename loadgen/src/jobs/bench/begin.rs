@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use telegraft_cluster::say;
 use telegraft_formats::settings::Setting;
 use telegraft_formats::suite::{self, OpenedSuite, RunSettings, Suite, SuiteError};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_generator::engine::Stop;
+use telegraft_types::say;
 
 use super::plan::Plan;
 use super::prepared::PreparedSuite;

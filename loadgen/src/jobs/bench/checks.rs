@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use telegraft_cluster::say;
 use telegraft_formats::places::Places;
 use telegraft_formats::settings::Setting;
 use telegraft_formats::suite::{NO_SLOW_DISK, RunSettings, SuiteError};
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::Tls;
+use telegraft_types::say;
 
 use super::Job;
 use crate::faults::quorum;

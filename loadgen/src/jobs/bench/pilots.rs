@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::say;
 use telegraft_formats::suite::{Conditions, RunSettings, Suite, SuiteError};
 use telegraft_generator::driver::Installed;
+use telegraft_types::say;
 
 use super::plan::{Plan, runs_of};
 use super::runner::Runner;

@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::say;
 use telegraft_formats::results::{AuditResult, FailureKind, FailureRow, ResultsError};
 use telegraft_formats::suite::Suite;
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::trace::{Recording, SetUp};
 use telegraft_generator::audit;
 use telegraft_generator::driver::Installed;
+use telegraft_types::say;
 
 use super::plan::{Plan, runs_of};
 use super::reuse::{self, Reuse};

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use telegraft_cluster::local::Links;
-use telegraft_cluster::say;
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::Tls;
 use telegraft_generator::driver::{Installed, Programs};
 use telegraft_generator::engine::Stop;
+use telegraft_types::say;
 
 use super::Job;
 use super::plan::Plan;

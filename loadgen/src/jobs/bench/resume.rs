@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-use telegraft_cluster::say;
 use telegraft_formats::results::{
     AuditResult, Environment, FailureKind, FailureRow, LaterEnvironment, Recorded, ResultDir,
     ResultsError, RunRow, RunVerdict,
@@ -14,6 +13,7 @@ use telegraft_formats::systems::System;
 use telegraft_formats::workload::printable;
 use telegraft_generator::driver::Installed;
 use telegraft_generator::engine::Stop;
+use telegraft_types::say;
 
 use super::leftovers::Leftovers;
 use super::plan::Plan;

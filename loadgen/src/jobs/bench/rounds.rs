@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use telegraft_cluster::say;
 use telegraft_formats::suite::{MOST_ROUNDS, Suite, SuiteError};
 use telegraft_formats::workload::bounds::MAX_RUNS;
+use telegraft_types::say;
 
 use super::SuiteTotals;
 use super::plan::Plan;

@@ -1,11 +1,11 @@
 //! The stress runs of a suite, and the situations that follow them for a user's own program.
 
-use telegraft_cluster::say;
 use telegraft_formats::results::stress::Judgement;
 use telegraft_formats::results::{FailureKind, FailureRow};
 use telegraft_formats::suite::{JobOptions, Suite, SuiteError};
 use telegraft_formats::systems::System;
 use telegraft_generator::engine::Stop;
+use telegraft_types::say;
 use tokio::runtime::Builder;
 
 use super::{Job, SuiteTotals};

@@ -4,10 +4,11 @@
 //! then measure another load than it names. The estimate assumes the worst case, so it only warns.
 
 use telegraft_cluster::descriptors::{self, Budget};
-use telegraft_cluster::testbed::conditions::{Network, TIMERS_PER_CONNECTION};
+use telegraft_cluster::testbed::conditions::TIMERS_PER_CONNECTION;
 use telegraft_formats::suite::RunSettings;
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::{Arrival, Targets, Workload};
+use telegraft_types::Network;
 
 use super::writes_in_flight::WritesInFlight;
 

@@ -8,7 +8,6 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 pub(crate) use target::{pilot_on_target, run_on_target};
 use telegraft_cluster::env::BoxFuture;
-use telegraft_cluster::say;
 use telegraft_formats::results::{BuildInfo, RunRow};
 use telegraft_formats::suite;
 use telegraft_formats::suite::{JobOptions, Overrides, Suite};
@@ -18,6 +17,7 @@ use telegraft_generator::audit;
 use telegraft_generator::driver::telegraft::target::TargetCluster;
 use telegraft_generator::engine::Stop;
 use telegraft_generator::plan::Scenario;
+use telegraft_types::say;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 

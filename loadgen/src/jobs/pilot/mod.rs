@@ -9,11 +9,11 @@ mod leftovers;
 mod ramp;
 mod times;
 
-use telegraft_cluster::say;
 use telegraft_formats::workload::Arrival;
 use telegraft_generator::audit::Verdict;
 use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::collect::Tick;
+use telegraft_types::say;
 
 use super::JobError;
 use super::run::{Run, RunError, acknowledged};

@@ -5,10 +5,10 @@
 //! `--resume` and `telegraft bench suite.toml` use them again.
 
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::say;
 use telegraft_formats::suite::{Overrides, Suite};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::{Arrival, Workload};
+use telegraft_types::say;
 
 use super::ramp::{Settling, at_least};
 

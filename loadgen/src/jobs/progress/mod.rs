@@ -11,9 +11,9 @@ use std::time::{Duration, Instant};
 use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 use status::Status;
 pub(super) use status::time_remaining_text;
-use telegraft_cluster::say;
 use telegraft_generator::engine::collect::Tick;
 use telegraft_generator::engine::recorder::Window;
+use telegraft_types::say;
 
 use super::RunDurations;
 use crate::threads::lock;

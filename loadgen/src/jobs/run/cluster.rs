@@ -2,11 +2,11 @@
 //! job has started.
 
 use telegraft_cluster::log::Durability;
-use telegraft_cluster::testbed::conditions::Conditions;
 use telegraft_formats::results::{DelayBy, LogStorage, ReplicaMailbox};
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::Tls;
 use telegraft_generator::driver::Endpoint;
+use telegraft_types::Conditions;
 
 use super::Run;
 

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use telegraft_cluster::testbed::conditions::Network;
 use telegraft_formats::results::DelayBy;
 use telegraft_formats::suite::{RunSettings, Suite};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::FaultAction;
 use telegraft_generator::plan::{Replay, Scenario, ScenarioError};
+use telegraft_types::Network;
 
 use crate::jobs::RunDurations;
 

@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
-use telegraft_cluster::local::{LinkCounts, cpu_seconds};
+use telegraft_cluster::local::cpu_seconds;
 use telegraft_formats::results::{ClusterRow, EventKind, EventRow, ResultsError, Word as _};
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::{Targets, counted};
@@ -15,6 +15,7 @@ use telegraft_generator::engine::collect::{Collected, Collector};
 use telegraft_generator::engine::recorder::{Recorder, Window};
 use telegraft_generator::engine::{SECONDS_CAPACITY, Stop};
 use telegraft_history::Verdict;
+use telegraft_types::LinkCounts;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};

@@ -5,8 +5,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use indicatif::ProgressBar;
-use telegraft_cluster::say;
 use telegraft_generator::engine::Stop;
+use telegraft_types::say;
 use tokio::time::{Instant, sleep};
 
 use super::live::LiveState;

@@ -4,11 +4,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use telegraft_cluster::local::LinkCounts;
 use telegraft_formats::results::logins::command_without_logins;
 use telegraft_formats::results::stress::{FaultKind, Judgement, Situation, StressVerdict, missing};
 use telegraft_formats::results::{LogStorage, ResultDir, SCHEMA_VERSION, Word as _};
 use telegraft_history::{CheckOptions, timeline_svg};
+use telegraft_types::LinkCounts;
 use tokio::task::{JoinError, spawn_blocking};
 
 use super::coverage::{unchecked, unchecked_under_faults};

@@ -14,7 +14,7 @@ const RULE: Rule = Rule::BoundedQueues;
 /// even with the calls that they gave up.
 const MAX_WAITING: usize = 2_000;
 /// The most inputs of one wake-up.
-const MAX_INPUTS: usize = telegraft_cluster::node::MAX_BATCH;
+const MAX_INPUTS: usize = telegraft_types::MAX_BATCH;
 
 #[derive(Debug)]
 pub(super) struct BoundedQueues;

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use telegraft_cluster::node::ELECTION_TIMEOUT;
 use telegraft_cluster::raft::{Body, Members, NodeId, Payload, Role};
 use telegraft_cluster::time::Time;
+use telegraft_types::ELECTION_TIMEOUT;
 
 use super::check_quorum::{SLACK, STOPPED};
 use super::{Event, Invariant, ensure};

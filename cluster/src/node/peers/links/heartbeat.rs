@@ -11,8 +11,9 @@
 
 use std::time::Duration;
 
+use telegraft_types::HEARTBEATS_PER_TIMEOUT;
+
 use crate::node::peers::wire::Frame;
-use crate::node::settings::timing::HEARTBEATS_PER_TIMEOUT;
 use crate::raft::{Body, Message};
 use crate::time::Time;
 

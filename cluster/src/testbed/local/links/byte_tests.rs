@@ -4,12 +4,13 @@ use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use telegraft_types::LinkCounts;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::peers::{Pair, SHORT_WAIT, within_limit};
-use super::{Hold, LinkCounts, LinkCut, LinkFault, Proxy};
+use super::{Hold, LinkCut, LinkFault, Proxy};
 use crate::raft::NodeId;
 
 const MIB: usize = 1 << 20;

@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
+use telegraft_types::LinkCounts;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Hold, LinkCounts, LinkCut, LinkFault};
+use super::{Hold, LinkCut, LinkFault};
 use crate::raft::NodeId;
 
 /// The most time that a throttled link makes up for if the proxy's task runs late.

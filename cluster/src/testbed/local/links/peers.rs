@@ -6,11 +6,12 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use bytes::BytesMut;
+use telegraft_types::LinkCounts;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
-use super::{FaultLinks, LinkCounts, LinkFault, Proxy, Route};
+use super::{FaultLinks, LinkFault, Proxy, Route};
 use crate::node::peers::wire::{self, Frame, Hello, Welcome};
 use crate::raft::{Body, Entry, Message, NodeId, Payload};
 

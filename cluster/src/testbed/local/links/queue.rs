@@ -192,8 +192,8 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::testbed::local::links::LinkCounts;
     use crate::testbed::local::links::link::Counters;
+    use telegraft_types::LinkCounts;
 
     const NONE: LinkFault = LinkFault {
         cut: None,

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use telegraft_types::LinkCounts;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use super::peers::{End, Pair, SHORT_WAIT, frame, hello, welcome, within_limit};
-use super::{LinkCounts, LinkCut, LinkFault, queue};
+use super::{LinkCut, LinkFault, queue};
 use crate::node::peers::wire::{Frame, Hello, Welcome};
 
 #[tokio::test]

@@ -24,8 +24,10 @@ use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use telegraft_types::LinkCounts;
+
 use super::layout::Addresses;
-use super::links::{LinkCounts, LinkCut, LinkFault};
+use super::links::{LinkCut, LinkFault};
 use super::ports::{DEFAULT_BASE_PORT, PEER_PORT_OFFSET};
 use super::{LocalError, process};
 use crate::raft::NodeId;

@@ -62,13 +62,13 @@ pub(super) fn plan(data_dir: &Path, mut listing: Listing) -> Result<Plan, LocalE
             .map_err(|error| LocalError::NotServing(error.to_string()))?;
     }
     for warning in wording::warnings(data_dir, &directories, &plan) {
-        crate::say!("⚠ {warning}");
+        telegraft_types::say!("⚠ {warning}");
     }
     for id in &plan.superseded {
-        crate::say!("{}", wording::superseded(data_dir, *id));
+        telegraft_types::say!("{}", wording::superseded(data_dir, *id));
     }
     for id in &plan.started_by_user {
-        crate::say!("{}", wording::started_by_user(*id));
+        telegraft_types::say!("{}", wording::started_by_user(*id));
     }
     Ok(plan)
 }

@@ -8,7 +8,7 @@ pub use fault_kind::FaultKind;
 use serde::{Deserialize, Serialize};
 pub use situation::{Reached, Situation};
 pub use tally::{Tallies, Tally, missing};
-use telegraft_cluster::local::LinkCounts;
+use telegraft_types::LinkCounts;
 
 use super::{AuditResult, OrOther, RunVerdict};
 

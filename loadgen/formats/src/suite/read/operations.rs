@@ -1,6 +1,6 @@
 //! `[operations]`, `[polling]` and `[listening]`: what clients do.
 
-use telegraft_cluster::http::MAX_LIMIT;
+use telegraft_types::MAX_LIMIT;
 
 use crate::suite::document::{Invalid, Item, Table};
 use crate::workload::bounds::{

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use telegraft_cluster::http::MAX_LIMIT;
+use telegraft_types::MAX_LIMIT;
 
 use super::columns::NamedOperation;
 use super::date_order::{OrderSearch, WrittenDate};

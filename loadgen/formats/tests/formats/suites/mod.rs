@@ -19,8 +19,6 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use telegraft_cluster::http::Consistency;
-use telegraft_cluster::node::Mailbox;
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite, SuiteError};
 use telegraft_formats::systems::System;
@@ -28,6 +26,7 @@ use telegraft_formats::workload::{
     Arrival, FaultAction, FaultTarget, Kind, Popularity, ReadPage, Sizes, Spacing, Stage, Targets,
     Think,
 };
+use telegraft_types::{Consistency, Mailbox};
 
 const WORKLOAD: &str = r#"
 message_bytes = "1KiB"

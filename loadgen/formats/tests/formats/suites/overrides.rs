@@ -3,13 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use telegraft_cluster::http::Consistency;
-use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::Mailbox;
 use telegraft_formats::suite;
 use telegraft_formats::suite::{ConditionOverrides, Distance, Overrides};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::{Arrival, Operations, Spacing, Stage, Targets, Think};
+use telegraft_types::{Consistency, Durability, Mailbox};
 
 use super::{load_suite, stored_text};
 

@@ -4,14 +4,12 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use telegraft_cluster::http::Consistency;
-use telegraft_cluster::log::Durability;
-use telegraft_cluster::node::Mailbox;
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, RunSettings, Suite};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::{Arrival, Spacing, Stage, Targets, Think};
 use telegraft_test_support::assert_golden;
+use telegraft_types::{Consistency, Durability, Mailbox};
 
 use super::{SUITE, WORKLOAD, directory, load_in, load_suite, replaced, stored_text};
 

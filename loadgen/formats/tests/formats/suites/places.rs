@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use telegraft_cluster::http::Consistency;
 use telegraft_formats::places::{Even, Places};
 use telegraft_formats::results::{RunLine, RunRow};
 use telegraft_formats::settings::{Added, Setting, Value};
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
 use telegraft_formats::workload::Targets;
+use telegraft_types::Consistency;
 
 use super::{WORKLOAD, directory, load_in, replaced, stored_text};
 

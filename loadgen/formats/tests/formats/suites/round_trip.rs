@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use telegraft_cluster::http::Consistency;
 use telegraft_formats::suite::{Overrides, Suite};
 use telegraft_formats::workload::Targets;
+use telegraft_types::Consistency;
 
 use super::{SUITES, load_suite, stored_text};
 

@@ -3,10 +3,10 @@
 use std::fs;
 use std::time::Duration;
 
-use telegraft_cluster::log::Durability;
 use telegraft_formats::settings::{Setting, Value};
 use telegraft_formats::suite::{Overrides, Suite, SuiteError};
 use telegraft_formats::workload::Sizes;
+use telegraft_types::Durability;
 
 use super::{SUITE, WORKLOAD, directory, load_in, load_suite, stored_text};
 

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use telegraft_cluster::client::{AskError, ReplicaClient};
-use telegraft_cluster::http::MAX_LIMIT;
 use telegraft_cluster::http::api::MessagePage;
 use telegraft_formats::systems::{Promise, Promises};
+use telegraft_types::MAX_LIMIT;
 use tokio::time::{Instant, sleep};
 
 use super::inspector::{self, Inspector, Status, leader};

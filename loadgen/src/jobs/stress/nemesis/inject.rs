@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use telegraft_cluster::local::LinkCounts;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::EventKind;
 use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::systems::Promise;
+use telegraft_types::LinkCounts;
 use tokio::time::{Instant, sleep};
 
 use super::members::RemovedReplica;

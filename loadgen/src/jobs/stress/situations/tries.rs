@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use telegraft_cluster::local::LocalCluster;
-use telegraft_cluster::say;
 use telegraft_formats::results::ResultsError;
 use telegraft_generator::engine::Stop;
+use telegraft_types::say;
 use tokio::time::Instant;
 
 use super::bugs::Bug;

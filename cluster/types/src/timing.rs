@@ -6,19 +6,20 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::ELECTION_TIMEOUT;
-
+/// The default for the shortest election timeout. It lets a failover end within two seconds, even if the first election
+/// is split. A busy machine delays messages by far less than this.
+pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(600);
 /// ⚠ The longest time for which a lease needs followers to grant no vote. Versions with a fixed election timeout give and
 /// need exactly this promise, so it must never change.
-pub(crate) const LONGEST_PROMISE: Duration = Duration::from_millis(600);
+pub const LONGEST_PROMISE: Duration = Duration::from_millis(600);
 /// By default, a leader sends this many heartbeats per shortest election timeout. Only one must arrive in time.
-pub(crate) const HEARTBEATS_PER_TIMEOUT: u32 = 6;
+pub const HEARTBEATS_PER_TIMEOUT: u32 = 6;
 /// Caps the default heartbeat: a follower with a short timeout waits only [`LONGEST_PROMISE`], whatever its leader's is.
 const LONGEST_DERIVED_HEARTBEAT: Duration = Duration::from_millis(200);
 /// A shorter election timeout gets a warning, because a busy machine or a slow sync can delay a replica this long.
 const SHORTEST_ADVISED_TIMEOUT: Duration = Duration::from_millis(100);
 /// A longer election timeout gets a warning, because requests wait only about this long for a leader.
-pub(crate) const LONGEST_ADVISED_TIMEOUT: Duration = Duration::from_secs(5);
+pub const LONGEST_ADVISED_TIMEOUT: Duration = Duration::from_secs(5);
 /// The bound of [`Timing::longest_wait`]. It is above any round trip, and far below the time for which requests wait.
 const LONGEST_WAIT: Duration = Duration::from_millis(1500);
 /// Timers fire in steps of this length.
@@ -28,7 +29,7 @@ const TIMER_STEP: Duration = Duration::from_millis(1);
 /// `600ms-1.2s`.
 ///
 /// ```
-/// # use telegraft_cluster::node::ElectionTimeout;
+/// # use telegraft_types::ElectionTimeout;
 /// let timeout: ElectionTimeout = "150ms".parse().unwrap();
 /// assert_eq!(timeout.to_string(), "150ms-300ms");
 /// ```
@@ -189,12 +190,12 @@ impl Timing {
     }
 
     /// How long followers must promise to grant no vote, so that this replica's lease is safe when it leads.
-    pub(crate) fn promise_for_lease(self) -> Duration {
+    pub fn promise_for_lease(self) -> Duration {
         self.election_timeout.shortest.min(LONGEST_PROMISE)
     }
 
     /// A window grows to at most the bytes that its peer receives and stores in this time.
-    pub(crate) fn longest_wait(self) -> Duration {
+    pub fn longest_wait(self) -> Duration {
         (self.election_timeout.shortest * 3 / 4).min(LONGEST_WAIT)
     }
 
