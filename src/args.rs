@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use telegraft_cluster::local;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_formats::results::{BuildInfo, Percentile};
@@ -155,7 +154,7 @@ pub(crate) fn replicas(text: &str) -> Result<usize, String> {
 
 /// The path of this program, which also runs the replicas.
 pub(crate) fn binary() -> Result<PathBuf, Failure> {
-    local::this_program().map_err(Failure::io("locate the telegraft binary"))
+    telegraft_testbed::this_program().map_err(Failure::io("locate the telegraft binary"))
 }
 
 /// Reads a system file.

@@ -2,8 +2,6 @@
 
 use std::ffi::OsString;
 
-use telegraft_cluster::local;
-
 use crate::exit::{Exit, Failure};
 
 const EXAMPLE: &str = "\
@@ -27,7 +25,7 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     let (program, arguments) = args.program.split_first().expect("clap requires a program");
-    let error = local::become_companion(args.of, program, arguments);
+    let error = telegraft_testbed::become_companion(args.of, program, arguments);
     let action = format!("start {}", program.display());
     Err(Failure::io(action)(error))
 }

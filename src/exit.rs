@@ -5,13 +5,13 @@ use std::process::ExitCode;
 
 use telegraft_analysis::AnalysisError;
 use telegraft_analysis::write_up::WriteUpError;
-use telegraft_cluster::local::LocalError;
 use telegraft_cluster::node::NodeError;
 use telegraft_cluster::tls::CertsError;
 use telegraft_history::export::ExportError;
 use telegraft_loadgen::jobs::JobError;
 use telegraft_loadgen::jobs::goals::SloOutcome;
 use telegraft_loadgen::jobs::stress::StressError;
+use telegraft_testbed::LocalError;
 use telegraft_types::say;
 
 use crate::admin::RequestError;

@@ -2,7 +2,7 @@
 
 use std::{fs, io};
 
-use telegraft_cluster::{descriptors, local};
+use telegraft_cluster::descriptors;
 use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -121,5 +121,5 @@ pub(crate) fn interrupt() -> Result<impl Future<Output = ()> + Send, Failure> {
 
 /// Makes this process end when its launcher ends.
 pub(crate) fn exit_with_parent() -> Result<(), Failure> {
-    local::end_with_launcher().map_err(Failure::io("watch the launcher"))
+    telegraft_testbed::end_with_launcher().map_err(Failure::io("watch the launcher"))
 }

@@ -8,8 +8,8 @@ use std::hint::black_box;
 
 use bytes::{Bytes, BytesMut};
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
+use telegraft_cluster::node::wire::Frame;
 use telegraft_cluster::raft::{Body, Entry, Message, Payload};
-use telegraft_cluster::testbed::parts::Frame;
 
 /// Returns an AppendEntries with so many commands of so many bytes each.
 fn append(commands: u64, bytes: usize) -> Message {
@@ -33,7 +33,7 @@ fn append(commands: u64, bytes: usize) -> Message {
 
 fn wire(criterion: &mut Criterion) {
     for (commands, bytes) in [(0, 0), (1, 128), (16, 128), (16, 16 << 10)] {
-        let frame = Frame::new(append(commands, bytes));
+        let frame = Frame::Raft(append(commands, bytes));
         let mut encoded = Vec::new();
         frame.encode(&mut encoded);
         let name = format!("{commands}-of-{bytes}-bytes");
@@ -55,7 +55,7 @@ fn wire(criterion: &mut Criterion) {
         group.bench_function(BenchmarkId::from_parameter(&name), |bencher| {
             bencher.iter_batched_ref(
                 || BytesMut::from(&encoded[..]),
-                |input| Frame::decode(input).unwrap(),
+                |input| Frame::decode(input).unwrap().unwrap(),
                 BatchSize::SmallInput,
             );
         });

@@ -32,7 +32,7 @@
 //! - many requests on one WebSocket, and subscriptions: `http/socket/`, `node/applier/listeners.rs`;
 //! - forwarding to the leader (`http/forward.rs`), metrics, and the null system (`http/null.rs`);
 //! - TLS and tokens: `tls/`, `http/guard.rs`;
-//! - [`testbed`], which runs clusters in simulations and as local processes.
+//! - [`testbed`], which emulates a slow network and disk, and simulates clusters.
 //!
 //! # Entry points
 //!
@@ -53,11 +53,10 @@ pub mod env;
 pub mod http;
 pub mod log;
 pub mod node;
-mod shell;
+pub mod shell;
 pub mod testbed;
 pub mod tls;
-mod usage;
+pub mod usage;
 
 #[doc(inline)]
 pub use telegraft_raft::{self as raft, codec, time};
-pub use testbed::local;

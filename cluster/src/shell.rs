@@ -3,7 +3,7 @@
 use std::path::Path;
 
 /// Returns `path` as one word for a shell.
-pub(crate) fn quote(path: &Path) -> String {
+pub fn quote(path: &Path) -> String {
     let text = path.display().to_string();
     if text
         .chars()

@@ -28,7 +28,7 @@ use hyper::{Method, Request};
 use hyper_util::rt::TokioIo;
 use telegraft_cluster::http::api::IDEMPOTENCY_HEADER;
 use telegraft_cluster::http::{HttpOptions, Null, serve};
-use telegraft_cluster::local::cpu_seconds;
+use telegraft_cluster::usage::cpu_seconds;
 use telegraft_formats::results::ResultDir;
 use telegraft_formats::suite::{Overrides, load_alone, load_workload};
 use telegraft_formats::systems::System;

@@ -11,11 +11,11 @@ use std::time::Duration;
 use page::{Names, Page};
 use supervisor::{Speed, Supervisor};
 use telegraft_cluster::http::Origin;
-use telegraft_cluster::local::{Links, LocalCluster, LocalOptions, Replica};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 use telegraft_cluster::tls::{ClientCerts, ReplicaCerts, Right};
 use telegraft_formats::settings::check_delays;
+use telegraft_testbed::{Links, LocalCluster, LocalOptions, Replica};
 use telegraft_types::say;
 use tokio::sync::{mpsc, watch};
 

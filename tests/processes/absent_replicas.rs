@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use rustix::process::Signal;
-use telegraft_cluster::local::{LocalCluster, LocalError, LocalOptions};
 use telegraft_cluster::node::cluster_in;
+use telegraft_testbed::{LocalCluster, LocalError, LocalOptions};
 use tempfile::TempDir;
 
 use crate::chat::{Chat, Sent};

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use rustix::process::geteuid;
-use telegraft_cluster::local::{LocalCluster, LocalOptions};
 use telegraft_test_support::{has_program, skip};
+use telegraft_testbed::{LocalCluster, LocalOptions};
 use tempfile::TempDir;
 
 use crate::chat::{Chat, post};

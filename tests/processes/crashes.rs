@@ -1,8 +1,7 @@
 //! Tests that acknowledged writes survive killed processes and happen once.
 
-use telegraft_cluster::local::{
-    LocalCluster, LocalOptions, System, anonymous_memory_bytes, cpu_seconds,
-};
+use telegraft_cluster::usage::{anonymous_memory_bytes, cpu_seconds};
+use telegraft_testbed::{LocalCluster, LocalOptions, System};
 
 use crate::chat::{Chat, Load, get};
 use crate::harness::{Cluster, TIMEOUT, is_running, options, slot, until};

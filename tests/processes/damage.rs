@@ -4,7 +4,7 @@ use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use telegraft_cluster::local::LocalCluster;
+use telegraft_testbed::LocalCluster;
 
 use crate::chat::{Chat, Load, post};
 use crate::harness::{Cluster, options, until};

@@ -3,7 +3,7 @@
 use std::net::TcpStream;
 use std::time::Duration;
 
-use telegraft_cluster::local::LocalCluster;
+use telegraft_testbed::LocalCluster;
 use tempfile::TempDir;
 
 use crate::harness::{Cluster, options, slot, until};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use telegraft_cluster::local::{LinkCut, LinkFault, Links, LocalCluster};
+use telegraft_testbed::{LinkCut, LinkFault, Links, LocalCluster};
 
 use crate::chat::{Chat, Load, Sent, Session, get};
 use crate::harness::{Cluster, options, until};

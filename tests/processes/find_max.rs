@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use telegraft_cluster::local::{LocalCluster, LocalOptions, System};
+use telegraft_testbed::{LocalCluster, LocalOptions, System};
 use tempfile::TempDir;
 
 use crate::harness::{BINARY, all_slots, options, slot, until};

@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use telegraft_cluster::local::{LocalCluster, LocalOptions, MachineLock, Replica};
 use telegraft_cluster::node::Mailbox;
+use telegraft_testbed::{LocalCluster, LocalOptions, MachineLock, Replica};
 use tempfile::TempDir;
 use tokio::net::TcpSocket;
 

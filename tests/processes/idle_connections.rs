@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use telegraft_cluster::descriptors;
-use telegraft_cluster::local::anonymous_memory_bytes;
+use telegraft_cluster::usage::anonymous_memory_bytes;
 use telegraft_test_support::skip;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;

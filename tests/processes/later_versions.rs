@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use rustix::process::Signal;
 use telegraft_cluster::env::FsDisk;
-use telegraft_cluster::local::LocalCluster;
 use telegraft_cluster::log::{Durability, Log, LogOptions};
 use telegraft_cluster::raft::{Append, Entry, Payload};
+use telegraft_testbed::LocalCluster;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
-use telegraft_cluster::local::Replica;
+use telegraft_testbed::Replica;
 
 use crate::harness::{BINARY, Slots, TIMEOUT, base_port, is_running, slot, until};
 

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use telegraft_cluster::local::anonymous_memory_bytes;
+use telegraft_cluster::usage::anonymous_memory_bytes;
 use tokio::task::JoinSet;
 
 use crate::chat::{Chat, answer, get, metric};

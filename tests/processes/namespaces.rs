@@ -14,11 +14,11 @@ use std::process::Command;
 use std::time::Duration;
 
 use rustix::process::{Signal, geteuid};
-use telegraft_cluster::local::{
-    LinkCut, LinkFault, Links, LocalCluster, can_count_cuts, can_use_namespaces,
-};
 use telegraft_formats::results::stress::{FaultKind, Judgement, StressVerdict};
 use telegraft_test_support::{has_program, skip};
+use telegraft_testbed::{
+    LinkCut, LinkFault, Links, LocalCluster, can_count_cuts, can_use_namespaces,
+};
 use telegraft_types::LinkCounts;
 use tempfile::TempDir;
 

@@ -9,7 +9,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use telegraft_cluster::env::BoxFuture;
-use telegraft_cluster::local::{LocalCluster, LocalOptions, NotReady, Program, Replica};
+use telegraft_testbed::{LocalCluster, LocalOptions, NotReady, Program, Replica};
 
 use crate::harness::{BINARY, options};
 

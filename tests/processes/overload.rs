@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use telegraft_cluster::local::anonymous_memory_bytes;
+use telegraft_cluster::usage::anonymous_memory_bytes;
 use tempfile::TempDir;
 
 use crate::chat::{Chat, get, metric};

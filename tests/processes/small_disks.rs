@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use telegraft_cluster::local::{DiskLimit, can_mount};
 use telegraft_test_support::skip;
+use telegraft_testbed::{DiskLimit, can_mount};
 
 use crate::chat::{Chat, post};
 use crate::harness::Cluster;

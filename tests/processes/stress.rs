@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use rustix::process::Signal;
-use telegraft_cluster::local::can_mount;
 use telegraft_formats::results::EventRow;
 use telegraft_formats::results::stress::{FaultKind, Judgement, Situation, StressVerdict};
 use telegraft_history::{CheckOptions, check_file};
 use telegraft_test_support::has_program;
+use telegraft_testbed::can_mount;
 use tempfile::TempDir;
 
 use crate::harness::{BINARY, slot, until};

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use telegraft_cluster::local::{LocalCluster, LocalOptions};
+use telegraft_testbed::{LocalCluster, LocalOptions};
 use tempfile::TempDir;
 
 use crate::chat::{Chat, Load, post};

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use telegraft_cluster::local::{LocalCluster, LocalOptions};
+use telegraft_testbed::{LocalCluster, LocalOptions};
 use tempfile::TempDir;
 
 use crate::chat::{Chat, Load, metric};

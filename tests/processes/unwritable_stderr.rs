@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use rustix::process::Signal;
-use telegraft_cluster::local::Replica;
+use telegraft_testbed::Replica;
 use tempfile::{NamedTempFile, TempDir};
 
 use crate::harness::{all_slots, base_port, slot, until};

@@ -23,7 +23,7 @@ pub use guarded::DescriptorPermit;
 pub(crate) use guarded::guarded;
 pub use observer::{Observer, Queues};
 pub(crate) use owned_disk::OwnedDisk;
-pub(crate) use read_only_disk::ReadOnlyDisk;
+pub use read_only_disk::ReadOnlyDisk;
 pub(crate) use spawner::blocking;
 pub use spawner::{BlockingActor, BlockingWork, Spawner, ThreadSpawner};
 pub use transport::{

@@ -12,7 +12,7 @@ use super::{Disk, DiskFile, FsDisk};
 
 /// Opens nothing for writing, so it can read a backup on a read-only file system. Each write fails.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ReadOnlyDisk;
+pub struct ReadOnlyDisk;
 
 impl Disk for ReadOnlyDisk {
     fn create_dir_all(&self, _path: &Path) -> io::Result<()> {

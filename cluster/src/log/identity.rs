@@ -138,7 +138,7 @@ pub struct DirectoryLock {
 
 impl DirectoryLock {
     /// Locks a data directory without creating a file. Returns none if there is no lock file, so no replica is running.
-    pub(crate) fn of_existing(disk: &dyn Disk, dir: &Path) -> Result<Option<Self>, IdentityError> {
+    pub fn of_existing(disk: &dyn Disk, dir: &Path) -> Result<Option<Self>, IdentityError> {
         let names = disk.list(dir).map_err(IdentityError::io("list", dir))?;
         let has_file = names.iter().any(|name| name == LOCK);
         has_file.then(|| take_lock(disk, dir)).transpose()
@@ -150,10 +150,7 @@ impl Identity {
     ///
     /// # Errors
     /// The files cannot be read.
-    pub(crate) fn of_replica(
-        disk: &dyn Disk,
-        dir: &Path,
-    ) -> Result<Option<Identity>, IdentityError> {
+    pub fn of_replica(disk: &dyn Disk, dir: &Path) -> Result<Option<Identity>, IdentityError> {
         if !has_log(disk, dir)? {
             return Ok(None);
         }
@@ -275,13 +272,13 @@ pub(super) fn store_file(
 }
 
 /// Whether the cluster with the id `cluster` is `origin`, or was recovered from it.
-pub(crate) fn descends_from(cluster: &str, origin: &str) -> bool {
+pub fn descends_from(cluster: &str, origin: &str) -> bool {
     let rest = cluster.strip_prefix(origin);
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(RECOVERED))
 }
 
 /// Whether two cluster ids are equal, apart from recoveries.
-pub(crate) fn have_same_origin(one: &str, other: &str) -> bool {
+pub fn have_same_origin(one: &str, other: &str) -> bool {
     one.split(RECOVERED).next() == other.split(RECOVERED).next()
 }
 
@@ -297,7 +294,7 @@ fn take_lock(disk: &dyn Disk, dir: &Path) -> Result<DirectoryLock, IdentityError
 }
 
 /// Whether the data directory `dir` has a log segment.
-pub(crate) fn has_log(disk: &dyn Disk, dir: &Path) -> Result<bool, IdentityError> {
+pub fn has_log(disk: &dyn Disk, dir: &Path) -> Result<bool, IdentityError> {
     let log = dir.join(LOG);
     match disk.list(&log) {
         Ok(names) => Ok(names.iter().any(|name| parse_file_name(name).is_some())),
@@ -307,7 +304,7 @@ pub(crate) fn has_log(disk: &dyn Disk, dir: &Path) -> Result<bool, IdentityError
 }
 
 /// Whether a new replica may create a file or a directory with this name before it has a log.
-pub(crate) fn precedes_log(name: &str) -> bool {
+pub fn precedes_log(name: &str) -> bool {
     [LOCK, IDENTITY, LOG, SPARE].contains(&name) || name.strip_suffix(".tmp") == Some(IDENTITY)
 }
 

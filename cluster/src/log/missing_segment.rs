@@ -11,12 +11,12 @@ use crate::env::Disk;
 /// its index file only when the next one begins. A crash can leave the same files, so this is no
 /// error.
 #[derive(Debug)]
-pub(crate) struct MissingSegment(PathBuf);
+pub struct MissingSegment(PathBuf);
 
 impl MissingSegment {
     /// Checks the log in `data_dir`. ⚠ Call it before the log is opened for writing, which removes
     /// the index file. Opening also reports a directory that cannot be listed.
-    pub(crate) fn find(disk: &dyn Disk, data_dir: &Path) -> Option<MissingSegment> {
+    pub fn find(disk: &dyn Disk, data_dir: &Path) -> Option<MissingSegment> {
         let dir = data_dir.join("log");
         let names = disk.list(&dir).ok()?;
         let sequences = names.iter().filter_map(|name| parse_file_name(name));

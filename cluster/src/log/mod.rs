@@ -83,12 +83,13 @@ pub use check::Check;
 pub(crate) use checkpoint::CheckpointFile;
 pub use checkpoint::{Checkpoint, CheckpointError, NewCheckpoint};
 pub use identity::{DirectoryLock, Identity, IdentityError};
-pub(crate) use identity::{descends_from, has_log, have_same_origin, precedes_log};
+pub use identity::{descends_from, has_log, have_same_origin, precedes_log};
 pub use index::Beginning;
 pub use known_peers::KnownPeers;
 pub(crate) use lease_note::LeaseNote;
-pub(crate) use missing_segment::MissingSegment;
-pub(crate) use notices::{LastCopy, Lost, Notice, StaleCopy};
+pub use missing_segment::MissingSegment;
+pub(crate) use notices::LastCopy;
+pub use notices::{Lost, Notice, StaleCopy};
 pub use reader::LogReader;
 pub use telegraft_types::Durability;
 pub use writer::{Log, Written};
@@ -183,7 +184,7 @@ pub enum LogError {
 }
 
 /// What to do about files of a later version.
-pub(crate) const USE_LATER: &str = "Nothing is damaged: start that version, or a newer one";
+pub const USE_LATER: &str = "Nothing is damaged: start that version, or a newer one";
 
 impl LogError {
     /// Adds the failed action and the file to an error of the system.

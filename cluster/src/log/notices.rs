@@ -11,7 +11,7 @@ use crate::env::Disk;
 use crate::raft::{LogIndex, Term};
 
 /// A file that records what a peer has reported about this data directory. Most data directories have no such file.
-pub(crate) trait Notice: Serialize + DeserializeOwned {
+pub trait Notice: Serialize + DeserializeOwned {
     /// The name of the file.
     const FILE: &str;
 
@@ -35,7 +35,7 @@ pub(crate) trait Notice: Serialize + DeserializeOwned {
 /// Marks the directory as a stale copy, such as a restored backup. The replica must not vote for a log that ends before this
 /// entry. Marks are ordered as Raft compares logs: by term, then by index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct StaleCopy {
+pub struct StaleCopy {
     pub(crate) term: Term,
     pub(crate) index: LogIndex,
 }
@@ -46,9 +46,9 @@ impl Notice for StaleCopy {
 
 /// The cluster knows this replica with another data directory, so the replica must not start.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Lost {
+pub struct Lost {
     /// What happened and what to do, for the operator.
-    pub(crate) reason: String,
+    pub reason: String,
 }
 
 impl Notice for Lost {

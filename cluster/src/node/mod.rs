@@ -67,13 +67,16 @@ mod storage;
 pub use error::{NodeError, OptionsError};
 pub use handle::Node;
 pub use peers::loss::Loss;
+/// The proxies of `telegraft-testbed` read the frames between replicas.
+#[doc(hidden)]
+pub use peers::wire;
 pub use run::{http_threads, run};
 pub use settings::advertise::Advertise;
 pub use settings::bounds::Bounds;
 pub use settings::process::{RunOptions, cluster_in, default_cluster_id};
 pub use settings::{DEFAULT_SEGMENT_BYTES, Limits, MIN_SEGMENT_BYTES, Retention, Settings};
-pub(crate) use shared::health::DiskTrouble;
+pub use shared::health::DiskTrouble;
 pub use start::{Running, start};
-pub(crate) use storage::directory::refuse_if_last_copy;
+pub use storage::directory::refuse_if_last_copy;
 pub use storage::survivor::Survivor;
 pub use telegraft_types::{ElectionTimeout, Mailbox, Timing, TimingError};

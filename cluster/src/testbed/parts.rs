@@ -1,33 +1,10 @@
 //! Private parts of a replica, opened for the benchmarks in `cluster/benches/`.
 
-use bytes::BytesMut;
 use tokio::sync::oneshot;
 
 use crate::node::mailboxes::consensus::{ClientInput, Input, Lanes, Mailbox, mailbox};
-use crate::node::peers::wire;
 use crate::node::{Bounds, Mailbox as Kind};
-use crate::raft::{Message, Status};
-
-/// A message as replicas send it to each other.
-#[derive(Debug)]
-pub struct Frame(wire::Frame);
-
-impl Frame {
-    /// Returns the frame that carries a message of the Raft core.
-    pub fn new(message: Message) -> Self {
-        Frame(wire::Frame::Raft(message))
-    }
-
-    /// Appends the encoded frame to `out`.
-    pub fn encode(&self, out: &mut Vec<u8>) {
-        self.0.encode(out);
-    }
-
-    /// Takes a frame from the front of `input`, or returns none if it is incomplete or damaged.
-    pub fn decode(input: &mut BytesMut) -> Option<Self> {
-        wire::Frame::decode(input).ok().flatten().map(Frame)
-    }
-}
+use crate::raft::Status;
 
 /// The mailbox of a replica's consensus actor.
 #[derive(Debug)]

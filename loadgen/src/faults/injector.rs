@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use telegraft_cluster::client::distance::margin;
-use telegraft_cluster::local::{LinkFault, LocalError, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{EventKind, EventRow, SCHEMA_VERSION};
 use telegraft_generator::driver::START_LIMIT;
+use telegraft_testbed::{LinkFault, LocalError, Replica};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 

@@ -3,9 +3,9 @@
 use std::fmt;
 use std::time::Duration;
 
-use telegraft_cluster::local::LinkCut;
 use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::workload::units::duration_text;
+use telegraft_testbed::LinkCut;
 
 /// The replicas that a fault hits, by their roles when it begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use telegraft_cluster::local::Replica;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::workload::bounds::MAX_FAULTS;
 use telegraft_generator::driver::telegraft::routes::MemberEvent;
+use telegraft_testbed::Replica;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::select_all;
-use telegraft_cluster::local::{LinkCut, LinkFault, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{EventKind, EventRow, PositionRow};
 use telegraft_formats::workload::{Fault, FaultAction, FaultTarget};
@@ -13,6 +12,7 @@ use telegraft_generator::driver::telegraft::members::MAX_JOIN_PAUSE;
 use telegraft_generator::driver::telegraft::routes::MemberEvent;
 use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::recorder::Window;
+use telegraft_testbed::{LinkCut, LinkFault, Replica};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};

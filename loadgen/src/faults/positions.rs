@@ -4,11 +4,11 @@
 use std::time::Duration;
 
 use telegraft_cluster::client::ReplicaClient;
-use telegraft_cluster::local::Replica;
 use telegraft_formats::results::{PositionRow, ReplicaRole, SCHEMA_VERSION};
 use telegraft_generator::driver::telegraft::inspector::status;
 use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::recorder::Window;
+use telegraft_testbed::Replica;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval_at, timeout_at};
 

@@ -10,10 +10,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use telegraft_cluster::local::LinkCut;
 use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::workload::units::duration_text;
 use telegraft_generator::plan::draw::Draws;
+use telegraft_testbed::LinkCut;
 use variants::{Variant, variants};
 
 use crate::faults::kind::{Action, PartitionShape, ReplicaSelector};

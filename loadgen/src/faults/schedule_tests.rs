@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use telegraft_cluster::local::LinkCut;
 use telegraft_formats::results::Word as _;
 use telegraft_formats::results::stress::FaultKind;
+use telegraft_testbed::LinkCut;
 
 use crate::faults::kind::{Action, PartitionShape, ReplicaSelector};
 use crate::faults::schedule::{

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use telegraft_cluster::local::{LinkCut, LinkFault};
 use telegraft_cluster::raft::NodeId;
 use telegraft_generator::plan::draw::Draws;
+use telegraft_testbed::{LinkCut, LinkFault};
 
 use crate::faults::kind::{Action, LinkSelector, PartitionShape, ReplicaSelector};
 

@@ -12,12 +12,12 @@ use std::time::{Duration, Instant};
 use std::{env, thread};
 
 use serde_json::Value;
-use telegraft_cluster::local::{FindDialer, LocalOptions, free_addresses, with_ip};
 use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
 use telegraft_formats::results::{BuildInfo, Environment};
 use telegraft_formats::systems::System;
 use telegraft_generator::driver::find;
 use telegraft_generator::stop::Stop;
+use telegraft_testbed::{FindDialer, LocalOptions, free_addresses, with_ip};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;

@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use telegraft_cluster::env::BoxFuture;
-use telegraft_cluster::local::{LinkFault, Links, LocalError, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::systems::Promise;
 use telegraft_generator::driver;
 use telegraft_generator::stop::Stop;
+use telegraft_testbed::{LinkFault, Links, LocalError, Replica};
 use telegraft_types::LinkCounts;
 use tokio::time::{Instant, sleep, timeout};
 

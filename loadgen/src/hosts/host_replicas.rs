@@ -6,10 +6,8 @@ use std::sync::{Arc, OnceLock};
 use std::{fs, io};
 
 use serde_json::Value;
-use telegraft_cluster::local::{
-    FindDialer, LocalCluster, LocalError, LocalOptions, Replica, with_ip,
-};
 use telegraft_cluster::raft::NodeId;
+use telegraft_testbed::{FindDialer, LocalCluster, LocalError, LocalOptions, Replica, with_ip};
 use tokio::runtime::Handle;
 
 use super::programs::start::inspect;

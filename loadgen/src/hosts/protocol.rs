@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use telegraft_cluster::local::{LinkFault, Replica};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::raft::NodeId;
 use telegraft_cluster::tls::CertFiles;
 use telegraft_formats::results::Environment;
 use telegraft_formats::systems::System;
 use telegraft_generator::driver::Programs;
+use telegraft_testbed::{LinkFault, Replica};
 use telegraft_types::LinkCounts;
 
 use super::programs::ProgramDescription;

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use telegraft_cluster::local::LocalError;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
 use telegraft_formats::results::{BuildInfo, Environment, ResultDir, ResultsError, Testbed};
@@ -16,6 +15,7 @@ use telegraft_formats::workload::counted;
 use telegraft_generator::driver;
 use telegraft_generator::driver::{Installed, NotInstalled, Programs, find};
 use telegraft_generator::engine::Stop;
+use telegraft_testbed::LocalError;
 use telegraft_types::say;
 use tempfile::TempDir;
 

@@ -5,10 +5,8 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use telegraft_cluster::local::{
-    CpuLimiter, LinkFault, LocalCluster, LocalError, LocalOptions, Replica,
-};
 use telegraft_cluster::raft::NodeId;
+use telegraft_testbed::{CpuLimiter, LinkFault, LocalCluster, LocalError, LocalOptions, Replica};
 use telegraft_types::LinkCounts;
 
 use super::keep::copy_replica_data;

@@ -15,9 +15,9 @@ use std::time::Duration;
 use machine::MachineUse;
 pub(crate) use spec::Spec;
 use telegraft_cluster::env::BoxFuture;
-use telegraft_cluster::local::{CpuLimiter, LinkFault, LocalError, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_generator::stop::Stop;
+use telegraft_testbed::{CpuLimiter, LinkFault, LocalError, Replica};
 use telegraft_types::LinkCounts;
 use tokio::time::Instant;
 

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::local::{DiskLimit, LinkFault, Links, LocalOptions};
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::{Mailbox, Retention, http_threads};
 use telegraft_formats::places::Places;
@@ -12,6 +11,7 @@ use telegraft_formats::settings::Added;
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::Tls;
 use telegraft_generator::driver;
+use telegraft_testbed::{DiskLimit, LinkFault, Links, LocalOptions};
 use telegraft_types::Conditions;
 
 /// How long a fresh cluster may take to start and elect a leader.

@@ -6,7 +6,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
-use telegraft_cluster::local::cpu_seconds;
+use telegraft_cluster::usage::cpu_seconds;
 use telegraft_formats::results::{Hlog, IntervalRow, ResultDir, RunRow};
 use telegraft_formats::suite::{Overrides, load_alone, load_workload};
 use telegraft_formats::systems::System;

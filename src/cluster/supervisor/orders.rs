@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::Deserialize;
 use telegraft_cluster::http::MAX_MEMBERS;
-use telegraft_cluster::local::{LinkCut, LinkFault, LocalError};
+use telegraft_testbed::{LinkCut, LinkFault, LocalError};
 use tokio::sync::oneshot;
 
 use super::Supervisor;

@@ -5,8 +5,8 @@ use std::path::Path;
 use std::process::Command;
 
 use rustix::process::Signal;
-use telegraft_cluster::local::{LocalCluster, LocalOptions};
 use telegraft_cluster::node::cluster_in;
+use telegraft_testbed::{LocalCluster, LocalOptions};
 use tempfile::TempDir;
 
 use super::stop;

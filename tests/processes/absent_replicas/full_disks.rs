@@ -5,8 +5,8 @@ use std::io::{self, Read};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use telegraft_cluster::local::{LocalCluster, LocalOptions};
 use telegraft_cluster::node::MIN_SEGMENT_BYTES;
+use telegraft_testbed::{LocalCluster, LocalOptions};
 use tempfile::TempDir;
 
 use super::copy_directory;

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::time::Duration;
 
-use telegraft_cluster::local::{LocalCluster, LocalOptions};
+use telegraft_testbed::{LocalCluster, LocalOptions};
 
 use super::restores::follow;
 use super::{Stored, log_has, stop};

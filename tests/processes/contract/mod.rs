@@ -5,10 +5,10 @@
 use std::time::Duration;
 
 use serde_json::json;
-use telegraft_cluster::local::{Program as _, Replica};
 use telegraft_formats::results::AuditResult;
 use telegraft_formats::systems::SystemFile;
 use telegraft_generator::driver::FileProgram;
+use telegraft_testbed::{Program as _, Replica};
 
 use crate::harness::{slot, slots};
 use crate::mistakes::{RAFT, python};

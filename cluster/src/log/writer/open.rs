@@ -131,7 +131,7 @@ impl Log {
 
     /// Reads the state at the end of the log in `dir`, as a start would, and writes nothing. It
     /// checks neither the commands nor the sealed segments.
-    pub(crate) fn read_state(disk: &dyn Disk, dir: &Path) -> Result<Restored, LogError> {
+    pub fn read_state(disk: &dyn Disk, dir: &Path) -> Result<Restored, LogError> {
         let options = LogOptions {
             durability: Durability::None,
             segment_bytes: MAX_SEGMENT_BYTES,

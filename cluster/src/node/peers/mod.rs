@@ -22,7 +22,8 @@ pub(super) mod loss;
 mod member_status;
 pub(super) mod outbox;
 pub(super) mod transfers;
-pub(crate) mod wire;
+#[doc(hidden)]
+pub mod wire;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -100,7 +100,7 @@ pub struct Retention {
 
 impl Retention {
     /// Whether messages are dropped at all.
-    pub(crate) fn is_on(self) -> bool {
+    pub fn is_on(self) -> bool {
         self != Retention::default()
     }
 }

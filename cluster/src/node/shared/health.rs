@@ -20,9 +20,11 @@ const NO_PANIC: &str = "no holder of this lock panics";
 
 /// Why a replica cannot use its disk.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum DiskTrouble {
+pub enum DiskTrouble {
+    /// It has no space for a log segment.
     #[error("its disk is full")]
     Full,
+    /// A read or a write has taken this long so far.
     #[error("its disk hangs: a read or a write has taken {} s so far", .0.as_secs())]
     Hangs(Duration),
 }

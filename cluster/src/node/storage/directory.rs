@@ -142,7 +142,7 @@ pub(super) fn refuse_if_lost(disk: &dyn Disk, directory: &Path) -> Result<(), No
 }
 
 /// Fails if this replica has found that its leader lacks committed entries.
-pub(crate) fn refuse_if_last_copy(disk: &dyn Disk, directory: &Path) -> Result<(), NodeError> {
+pub fn refuse_if_last_copy(disk: &dyn Disk, directory: &Path) -> Result<(), NodeError> {
     match LastCopy::load(disk, directory)? {
         None => Ok(()),
         Some(LastCopy { index }) => Err(NodeError::LastCopy {

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use telegraft_cluster::env::BoxFuture;
-use telegraft_cluster::local::{LocalOptions, NotReady, Program, Replica};
 use telegraft_formats::settings::Added;
 use telegraft_formats::systems::template::{fill, placeholders};
 use telegraft_formats::systems::{Promise, SystemFile};
+use telegraft_testbed::{LocalOptions, NotReady, Program, Replica};
 
 use super::telegraft::inspector::{Inspector, leader};
 use super::telegraft::{Telegraft, populate, read_back};

@@ -38,10 +38,10 @@ pub use session::{Delivered, InboxRead, NewMessage, Page, Pool, Sent, Session};
 pub use set_up::{Endpoint, Populated, SetUpError, SetUpParams};
 pub(crate) use set_up::{MAX_CONCURRENT_OPENS, distribute, run_in_rounds};
 use telegraft_cluster::env::BoxFuture;
-use telegraft_cluster::local::{LocalOptions, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::settings::Added;
 use telegraft_formats::systems::System;
+use telegraft_testbed::{LocalOptions, Replica};
 
 /// Returns the driver of a system.
 pub fn of(system: System) -> &'static dyn Driver {

@@ -21,9 +21,9 @@ use telegraft_cluster::client::CONNECT_TIMEOUT;
 use telegraft_cluster::client::distance::{limit_at, margin};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::Consistency;
-use telegraft_cluster::local::{LocalOptions, NotReady, Program, Replica};
 use telegraft_cluster::log::Durability;
 use telegraft_formats::settings::Added;
+use telegraft_testbed::{LocalOptions, NotReady, Program, Replica};
 use telegraft_types::MAX_LIMIT;
 use tokio::time::{sleep, timeout};
 

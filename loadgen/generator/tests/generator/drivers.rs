@@ -9,7 +9,6 @@ use bytes::Bytes;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::http::api::{self, Message};
-use telegraft_cluster::local::LocalOptions;
 use telegraft_formats::settings::Added;
 use telegraft_formats::workload::{Kind, Share, Step, Targets};
 use telegraft_generator::audit::{CATCH_UP, Expected, Verdict, audit};
@@ -21,6 +20,7 @@ use telegraft_generator::engine::client::{Client, Ending};
 use telegraft_generator::engine::set_up;
 use telegraft_generator::engine::world::Checks;
 use telegraft_generator::plan::People;
+use telegraft_testbed::LocalOptions;
 use tokio::time::Instant;
 
 use crate::support::{NONCE, workload};

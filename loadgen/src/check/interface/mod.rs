@@ -23,12 +23,10 @@ use std::{fs, io};
 
 use cluster::{Cluster, STATUS_TRIES};
 use telegraft_cluster::env::BoxFuture;
-use telegraft_cluster::local::{
-    LinkFault, Links, LocalError, LocalOptions, NotReady, Program, Replica,
-};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::systems::SystemFile;
 use telegraft_generator::driver::{FileProgram, START_LIMIT};
+use telegraft_testbed::{LinkFault, Links, LocalError, LocalOptions, NotReady, Program, Replica};
 
 use super::status_time::StatusTime;
 use crate::launch::output::quoted;

@@ -5,10 +5,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::local::{LocalCluster, LocalError, with_ip};
 use telegraft_cluster::raft::NodeId;
 use telegraft_generator::driver::START_LIMIT;
 use telegraft_generator::driver::telegraft::inspector::Inspector;
+use telegraft_testbed::{LocalCluster, LocalError, with_ip};
 use tokio::time::{Instant, sleep};
 
 use crate::hosts::protocol::{Request, Step};

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use telegraft_cluster::client::distance::margin;
-use telegraft_cluster::local::LocalError;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{ClusterRow, OrOther, ReplicaRole};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_generator::driver::telegraft::inspector::Inspector;
 use telegraft_generator::driver::{self, ATTEMPT_LIMIT};
+use telegraft_testbed::LocalError;
 use tokio::time::{sleep, timeout};
 
 /// The time limit for moving the leadership. A transfer takes a few round trips, and fails after an

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use telegraft_cluster::local::Links;
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::Tls;
 use telegraft_generator::driver::{Installed, Programs};
 use telegraft_generator::engine::Stop;
+use telegraft_testbed::Links;
 use telegraft_types::say;
 
 use super::Job;

@@ -6,13 +6,13 @@ use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use telegraft_cluster::local::{LinkFault, Links, LocalError};
 use telegraft_formats::results::DelayBy;
 use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::counted;
 use telegraft_generator::audit;
 use telegraft_generator::driver::{Endpoint, Installed};
 use telegraft_generator::plan::Scenario;
+use telegraft_testbed::{LinkFault, Links, LocalError};
 use telegraft_types::Network;
 
 use super::{baseline, full_disk, leader};

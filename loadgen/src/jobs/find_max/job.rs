@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::local::Links;
 use telegraft_formats::results::searches::UNFINISHED;
 use telegraft_formats::results::{BuildInfo, ResultsError};
 use telegraft_formats::settings::Setting;
@@ -18,6 +17,7 @@ use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::{Arrival, Share, Slo, Tls, counted};
 use telegraft_generator::driver::telegraft::target::TargetCluster;
 use telegraft_generator::engine::Stop;
+use telegraft_testbed::Links;
 use telegraft_types::say;
 
 pub use super::outcome::SearchResult;

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use telegraft_cluster::local::Replica;
 use telegraft_formats::results::AuditResult;
 use telegraft_formats::systems::Promise;
 use telegraft_generator::audit::{self, CATCH_UP, Coverage, Expected, Verdict};
@@ -11,6 +10,7 @@ use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::findings::Findings;
 use telegraft_generator::engine::ledger::Ledger;
+use telegraft_testbed::Replica;
 use tokio::time::Instant;
 
 use super::{Audited, ClientRecord, ClusterFacts, Loaded, Run, RunError};

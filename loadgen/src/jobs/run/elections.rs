@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use telegraft_cluster::local::Replica;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{ELECTION, ElectionRow, FIRST_WRITE, LatencyUs, SCHEMA_VERSION};
 use telegraft_formats::workload::counted;
@@ -14,6 +13,7 @@ use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::recorder::Counts;
 use telegraft_generator::plan::draw::Draws;
+use telegraft_testbed::Replica;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use super::{Loaded, Run};

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use telegraft_cluster::local::LocalError;
 use telegraft_formats::results::ResultsError;
 use telegraft_formats::workload::trace::RecordError;
 use telegraft_generator::driver::SetUpError;
@@ -12,6 +11,7 @@ use telegraft_generator::engine::LoadError;
 use telegraft_generator::engine::findings::Findings;
 use telegraft_generator::engine::listeners::ListenError;
 use telegraft_generator::plan::ScenarioError;
+use telegraft_testbed::LocalError;
 
 use crate::check::interface::InterfaceError;
 use crate::faults::FaultError;

@@ -4,7 +4,6 @@
 use std::thread::available_parallelism;
 use std::time::{Duration, SystemTime};
 
-use telegraft_cluster::local::CpuLimiter;
 use telegraft_formats::results::DelayBy;
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
@@ -18,6 +17,7 @@ use telegraft_generator::engine::listeners::Listeners;
 use telegraft_generator::engine::recorder::Window;
 use telegraft_generator::engine::samples::SampleFile;
 use telegraft_generator::engine::{SECONDS_CAPACITY, Stop};
+use telegraft_testbed::CpuLimiter;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 

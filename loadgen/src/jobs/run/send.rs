@@ -1,6 +1,6 @@
 //! One generator's part of a load.
 
-use telegraft_cluster::local::cpu_seconds;
+use telegraft_cluster::usage::cpu_seconds;
 use telegraft_formats::workload::trace::RecordingPart;
 use telegraft_generator::engine::backlog::Backlog;
 use telegraft_generator::engine::client::Client;

@@ -4,12 +4,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use rustix::io::Errno;
-use telegraft_cluster::local::LocalError;
 use telegraft_formats::results::ResultsError;
 use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::workload::units::duration_text;
 use telegraft_generator::driver::telegraft::routes::RoutesError;
 use telegraft_generator::driver::{Failed, SetUpError};
+use telegraft_testbed::LocalError;
 use tokio::task::JoinError;
 
 use crate::check::Reason;

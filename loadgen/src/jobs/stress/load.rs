@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
-use telegraft_cluster::local::cpu_seconds;
+use telegraft_cluster::usage::cpu_seconds;
 use telegraft_formats::results::{ClusterRow, EventKind, EventRow, ResultsError, Word as _};
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::{Targets, counted};

@@ -10,12 +10,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use members::{RemovedReplica, rejoin_all};
-use telegraft_cluster::local::Replica;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::EventKind;
 use telegraft_formats::results::stress::{FaultKind, Reached, Situation, Tallies, Tally};
 use telegraft_generator::driver::telegraft::inspector::{Inspector, leader};
 use telegraft_generator::engine::Stop;
+use telegraft_testbed::Replica;
 use telegraft_types::LinkCounts;
 use tokio::time::{Instant, sleep};
 

@@ -5,12 +5,12 @@ use std::time::Duration;
 use rand::TryRng as _;
 use rand::rngs::SysRng;
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::local::{Links, can_count_cuts, can_mount, can_use_namespaces};
 use telegraft_cluster::node::MIN_SEGMENT_BYTES;
 use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::systems::{Promise, SystemFile};
 use telegraft_formats::workload::units::duration_text;
 use telegraft_history::MAX_HISTORY_BYTES;
+use telegraft_testbed::{Links, can_count_cuts, can_mount, can_use_namespaces};
 
 use super::client::BALLAST_BYTES;
 use super::sequence::FixedSequence;

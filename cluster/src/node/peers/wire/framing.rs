@@ -12,14 +12,14 @@ pub(super) const FRAME_HEADER_BYTES: usize = 8;
 
 /// The longest frame, in bytes. This is far more than an AppendEntries of 256 KiB with one more entry of
 /// the greatest length, a message of 64 KiB.
-pub(crate) const MAX_FRAME_BYTES: usize = 1 << 20;
+pub const MAX_FRAME_BYTES: usize = 1 << 20;
 
 /// The longest hello or welcome, in bytes. They consist of ids and a URL.
-pub(crate) const MAX_HANDSHAKE_BYTES: usize = 4096;
+pub const MAX_HANDSHAKE_BYTES: usize = 4096;
 
 /// Why bytes from a peer cannot be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum WireError {
+pub enum WireError {
     #[error("not a Telegraft peer")]
     Magic,
     #[error("protocol version {0}, this is version {PROTOCOL_VERSION}")]
@@ -82,7 +82,7 @@ pub(super) fn put_frame(out: &mut Vec<u8>, kind: u8, body: impl FnOnce(&mut Vec<
 
 /// Takes a frame with its header from the front of `input`, or returns none if it is not complete yet.
 /// Does not check the checksum.
-pub(crate) fn take_raw_frame(
+pub fn take_raw_frame(
     input: &mut BytesMut,
     max_bytes: usize,
 ) -> Result<Option<BytesMut>, WireError> {

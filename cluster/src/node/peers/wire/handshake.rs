@@ -14,7 +14,7 @@ const MAGIC: u32 = u32::from_le_bytes(*b"TGPL");
 
 /// The first message on a connection, from the replica that opened it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Hello {
+pub struct Hello {
     pub cluster_id: String,
     pub from: NodeId,
     pub to: NodeId,
@@ -29,7 +29,7 @@ pub(crate) struct Hello {
 
 /// The answer to a [`Hello`]. It has a status only if the hello had one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Welcome {
+pub enum Welcome {
     /// The receiver accepts the connection, so the replica that opened it may send frames.
     Accepted {
         directory_id: String,
@@ -45,7 +45,7 @@ pub(crate) enum Welcome {
 
 /// What a replica says about itself and about the receiver. Later versions may append fields, which this one ignores.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct MemberStatus {
+pub struct MemberStatus {
     /// The newest kind of frame that the sender understands.
     pub newest_kind: u8,
     pub cluster_id: String,
@@ -65,7 +65,7 @@ pub(crate) struct MemberStatus {
 /// A replica's role in the sender's configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::FromRepr)]
 #[repr(u8)]
-pub(crate) enum MemberRole {
+pub enum MemberRole {
     NoMember = 0,
     Learner = 1,
     Voter = 2,
@@ -151,7 +151,7 @@ fn take_greeting(
 
 impl Hello {
     /// Appends the encoded message to `out`.
-    pub(crate) fn encode(&self, out: &mut Vec<u8>) {
+    pub fn encode(&self, out: &mut Vec<u8>) {
         let kinds = (KIND_STATUS_HELLO, KIND_HELLO);
         put_greeting(out, kinds, self.status.as_ref(), |out| {
             codec::put_u32(out, MAGIC);
@@ -169,7 +169,7 @@ impl Hello {
     }
 
     /// Takes the message from the front of `input`, or returns none if it is not complete yet.
-    pub(crate) fn decode(input: &mut BytesMut) -> Result<Option<Hello>, WireError> {
+    pub fn decode(input: &mut BytesMut) -> Result<Option<Hello>, WireError> {
         let Some((kind, status, mut reader)) = take_greeting(input, KIND_STATUS_HELLO)? else {
             return Ok(None);
         };
@@ -208,7 +208,7 @@ impl Welcome {
     }
 
     /// Appends the encoded message to `out`.
-    pub(crate) fn encode(&self, out: &mut Vec<u8>) {
+    pub fn encode(&self, out: &mut Vec<u8>) {
         let (kind, fields): (u8, &[&String]) = match self {
             Welcome::Accepted {
                 directory_id, url, ..
@@ -223,7 +223,7 @@ impl Welcome {
     }
 
     /// Takes the message from the front of `input`, or returns none if it is not complete yet.
-    pub(crate) fn decode(input: &mut BytesMut) -> Result<Option<Welcome>, WireError> {
+    pub fn decode(input: &mut BytesMut) -> Result<Option<Welcome>, WireError> {
         let Some((kind, status, mut reader)) = take_greeting(input, KIND_STATUS_ANSWER)? else {
             return Ok(None);
         };

@@ -20,7 +20,7 @@ use crate::raft::{AppendResult, Body, Entry, LogIndex, Message, NodeId};
 
 /// A message after the handshake.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Frame {
+pub enum Frame {
     /// A message of the Raft core.
     Raft(Message),
     /// A follower's applied index and digest. The leader compares them with its own.
@@ -59,7 +59,7 @@ impl Frame {
     }
 
     /// Appends the encoded frame to `out`.
-    pub(crate) fn encode(&self, out: &mut Vec<u8>) {
+    pub fn encode(&self, out: &mut Vec<u8>) {
         match self {
             Frame::Raft(message) => encode_message(message, out),
             Frame::Applied { index, digest } => put_frame(out, KIND_APPLIED, |out| {
@@ -92,7 +92,7 @@ impl Frame {
 
     /// Takes a frame from the front of `input`, or returns none if it is not complete yet. The commands
     /// are slices of the frame, not copies.
-    pub(crate) fn decode(input: &mut BytesMut) -> Result<Option<Frame>, WireError> {
+    pub fn decode(input: &mut BytesMut) -> Result<Option<Frame>, WireError> {
         let Some((kind, body)) = take_frame(input, MAX_FRAME_BYTES)? else {
             return Ok(None);
         };

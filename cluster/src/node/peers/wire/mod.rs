@@ -24,10 +24,9 @@ mod read;
 mod tests;
 mod transfer;
 
-pub(crate) use framing::{
-    COMMON_KINDS, MAX_FRAME_BYTES, MAX_HANDSHAKE_BYTES, NEWEST_KIND, WireError, take_raw_frame,
-};
-pub(crate) use handshake::{Hello, MemberRole, MemberStatus, Welcome};
-pub(crate) use message::Frame;
+pub(crate) use framing::{COMMON_KINDS, NEWEST_KIND};
+pub use framing::{MAX_FRAME_BYTES, MAX_HANDSHAKE_BYTES, WireError, take_raw_frame};
+pub use handshake::{Hello, MemberRole, MemberStatus, Welcome};
+pub use message::Frame;
 pub(crate) use read::{ReadError, read_frame, read_more};
-pub(crate) use transfer::{Piece, Transfer};
+pub use transfer::{Piece, Transfer};

@@ -10,7 +10,7 @@ use crate::raft::{LogIndex, Term};
 
 /// A piece of a checkpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Piece {
+pub struct Piece {
     /// The last entry in the checkpoint.
     pub(crate) index: LogIndex,
     /// The term of the checkpoint's last entry.
@@ -24,7 +24,7 @@ pub(crate) struct Piece {
 
 /// A peer's message about a checkpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Transfer {
+pub enum Transfer {
     /// The leader offers its checkpoint, because it has dropped the entries before `first`.
     Offer {
         /// The first entry of the leader's log.

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::http::api::MemberWanted;
-use telegraft_cluster::local::Replica;
 use telegraft_cluster::raft::NodeId;
+use telegraft_testbed::Replica;
 use tokio::time::{Instant, sleep};
 
 use super::inspector::{Inspector, leader};

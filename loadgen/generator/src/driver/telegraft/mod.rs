@@ -35,10 +35,10 @@ use inspector::{Inspector, leader};
 use members::Member;
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::env::BoxFuture;
-use telegraft_cluster::local::{self, LocalOptions, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::settings::Added;
 use telegraft_formats::systems::System;
+use telegraft_testbed::{LocalOptions, Replica};
 
 use super::{
     ATTEMPT_LIMIT, Applied, Driver, Endpoint, MessageSink, Populated, ReadBackError, SetUpError,
@@ -60,8 +60,8 @@ impl Driver for Telegraft {
 
     fn configure(&self, options: &mut LocalOptions, program: Option<&Path>, _: &Added) {
         options.system = match self {
-            Telegraft::Cluster => local::System::Telegraft,
-            Telegraft::Null => local::System::Null,
+            Telegraft::Cluster => telegraft_testbed::System::Telegraft,
+            Telegraft::Null => telegraft_testbed::System::Null,
         };
         if let (Telegraft::Cluster, Some(binary)) = (self, program) {
             binary.clone_into(&mut options.binary);

@@ -1,9 +1,9 @@
 //! Removes a replica from the cluster, and lets it join again.
 
-use telegraft_cluster::local::Replica;
 use telegraft_generator::driver::telegraft::inspector::Inspector;
 use telegraft_generator::driver::telegraft::members::Member;
 use telegraft_generator::engine::Stop;
+use telegraft_testbed::Replica;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 

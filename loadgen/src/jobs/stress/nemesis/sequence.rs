@@ -6,11 +6,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use telegraft_cluster::local::LinkCut;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::stress::Situation;
 use telegraft_generator::driver::Limits;
 use telegraft_generator::driver::telegraft::inspector::leader;
+use telegraft_testbed::LinkCut;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{FaultId, Nemesis, POLL, RESTART_DELAY, Target, WRITE_BURST};

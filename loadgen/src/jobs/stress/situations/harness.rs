@@ -11,11 +11,11 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::local::{LocalCluster, LocalError};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{EventKind, Word as _};
 use telegraft_generator::driver::START_LIMIT;
 use telegraft_generator::driver::telegraft::inspector::{Inspector, Statuses, leader};
+use telegraft_testbed::{LocalCluster, LocalError};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 

@@ -26,9 +26,9 @@ use report::SituationResult;
 pub use report::{Outcome, Report};
 pub(super) use scripts::ALL;
 use scripts::Script;
-use telegraft_cluster::local::Links;
 use telegraft_formats::results::{ResultDir, ResultsError};
 use telegraft_generator::engine::Stop;
+use telegraft_testbed::Links;
 use tries::SituationRunner;
 
 use super::{Job, StressError};

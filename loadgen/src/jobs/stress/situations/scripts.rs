@@ -6,10 +6,10 @@
 //! harness heals all faults and reads all messages.
 
 use futures_util::future::LocalBoxFuture;
-use telegraft_cluster::local::Hold;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::stress::Situation;
 use telegraft_history::USUAL_CAUSE;
+use telegraft_testbed::Hold;
 
 use super::bugs::{self, Bug};
 use super::harness::{

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use telegraft_cluster::local::LocalCluster;
 use telegraft_formats::results::ResultsError;
 use telegraft_generator::engine::Stop;
+use telegraft_testbed::LocalCluster;
 use telegraft_types::say;
 use tokio::time::Instant;
 

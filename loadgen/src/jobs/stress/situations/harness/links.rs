@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use telegraft_cluster::local::{Hold, LinkCut, LinkFault};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{EventKind, Word as _};
+use telegraft_testbed::{Hold, LinkCut, LinkFault};
 use tokio::sync::watch;
 
 use super::{Actions as _, FOR_EVER, Harness, ObservedStatus, ScriptResult, ids_text, require};

@@ -1,0 +1,355 @@
+//! A model of a data directory, for `histories.rs`.
+//!
+//! The model knows what no file says: which cluster wrote each directory, which messages it holds,
+//! and which ones the last run acknowledged.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use telegraft_cluster::log::Identity;
+use telegraft_cluster::raft::{Configuration, NodeId};
+
+use super::decision::{Listing, Plan};
+use super::directory::{Directories, Directory, LogEnd};
+use super::remedy::Remedy;
+use crate::layout::is_content;
+
+pub(super) type Ids = BTreeSet<NodeId>;
+
+/// One replica's directory, or a backup of it.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Stored {
+    pub(super) replica: NodeId,
+    /// The true cluster. Each bootstrap and each recovery begins a new one.
+    pub(super) cluster: u64,
+    /// The clusters from which this one was recovered.
+    pub(super) origins: Vec<u64>,
+    pub(super) messages: BTreeSet<u64>,
+    pub(super) voters: Ids,
+    /// The time of the log's last entry. It orders logs as their terms and indexes do.
+    pub(super) last: u64,
+    /// Each run and each recovery has a term of its own.
+    pub(super) term: u64,
+    /// The term and the time of the last entry of each earlier term.
+    pub(super) earlier: Vec<(u64, u64)>,
+    /// Whether this is a backup that has run elsewhere, and not here since.
+    pub(super) has_run_elsewhere: bool,
+    /// Whether the user has restored or recovered the directory since it last ran.
+    pub(super) is_users_choice: bool,
+    pub(super) cluster_id: String,
+    pub(super) directory_id: u64,
+    pub(super) met: BTreeMap<NodeId, u64>,
+}
+
+/// What the last run has left behind.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct LastRun {
+    /// The directories of the members that ran.
+    pub(super) directories: BTreeMap<NodeId, Stored>,
+    /// Copies of the directories from before the run, and from before its message.
+    pub(super) copies: [BTreeMap<NodeId, Stored>; 2],
+    pub(super) voters: Ids,
+    pub(super) messages: BTreeSet<u64>,
+}
+
+/// A change of members during a run.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Change {
+    Add,
+    Replace {
+        old: NodeId,
+        /// Whether the old replica stores its removal before it is stopped.
+        is_told: bool,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct World {
+    /// The directories by the number in their names.
+    pub(super) directories: BTreeMap<NodeId, Stored>,
+    pub(super) listing: Listing,
+    /// The names of the other entries in the data directory, except `cluster.json`.
+    pub(super) other_entries: BTreeSet<&'static str>,
+    /// Whether each new chat gets the same id, as with `telegraft node --bootstrap`.
+    pub(super) reuses_id: bool,
+    pub(super) backup: Option<Stored>,
+    pub(super) last_run: LastRun,
+    /// The source of all ids, indexes and messages.
+    clock: u64,
+}
+
+impl World {
+    /// A data directory whose first start was killed after it had created `created` directories.
+    pub(super) fn half_started(founders: NodeId, created: NodeId) -> World {
+        let mut world = World {
+            directories: BTreeMap::new(),
+            listing: Listing {
+                is_recorded: true,
+                founders,
+                listed: (1..=founders).collect(),
+                removed: Ids::new(),
+                running_elsewhere: Ids::new(),
+            },
+            other_entries: ["node-1.log"].into(),
+            reuses_id: false,
+            backup: None,
+            last_run: LastRun::default(),
+            clock: 0,
+        };
+        for id in 1..=created {
+            world.bootstrap(id, 0, "first");
+        }
+        world
+    }
+
+    fn tick(&mut self) -> u64 {
+        self.clock += 1;
+        self.clock
+    }
+
+    fn bootstrap(&mut self, replica: NodeId, cluster: u64, cluster_id: &str) {
+        let stored = Stored {
+            replica,
+            cluster,
+            origins: Vec::new(),
+            messages: BTreeSet::new(),
+            voters: (1..=self.listing.founders).collect(),
+            last: 0,
+            term: 0,
+            earlier: Vec::new(),
+            has_run_elsewhere: false,
+            is_users_choice: false,
+            cluster_id: cluster_id.to_owned(),
+            directory_id: self.tick(),
+            met: BTreeMap::new(),
+        };
+        self.directories.insert(replica, stored);
+    }
+
+    /// What the files say.
+    pub(super) fn files(&self) -> Directories {
+        let directories = self.directories.iter();
+        directories
+            .map(|(number, stored)| (*number, stored.files()))
+            .collect()
+    }
+
+    /// What `first_start.rs` does; none if the data directory is not empty.
+    pub(super) fn new_chat(&self) -> Option<Plan> {
+        let has_content = self
+            .other_entries
+            .iter()
+            .any(|name| is_content(name.as_ref()));
+        let is_empty = self.directories.is_empty() && !self.listing.is_recorded && !has_content;
+        is_empty.then(|| Plan {
+            cluster_id: if self.reuses_id {
+                "first".to_owned()
+            } else {
+                self.clock.to_string()
+            },
+            started: self.listing.listed.clone(),
+            bootstrapped: self.listing.listed.clone(),
+            ..Plan::default()
+        })
+    }
+
+    /// Puts one of the last run's `copies` in the place of each directory but the `kept` one.
+    pub(super) fn rewind(&mut self, copies: usize, kept: NodeId) {
+        for (id, copy) in &self.last_run.copies[copies] {
+            if *id != kept {
+                let copy = Stored {
+                    is_users_choice: true,
+                    ..copy.clone()
+                };
+                self.directories.insert(*id, copy);
+            }
+        }
+    }
+
+    /// Lets `first` append an entry and crash, and `second` win the next term with the votes of the others, and do the same.
+    pub(super) fn crash_leaders(&mut self, first: NodeId, second: NodeId) {
+        let [lost_entry, term, entry] = [(); 3].map(|()| self.tick());
+        self.directories.get_mut(&first).unwrap().last = lost_entry;
+        let second = self.directories.get_mut(&second).unwrap();
+        second.begin_term(term);
+        second.last = entry;
+    }
+
+    pub(super) fn lose_listing(&mut self) {
+        self.listing = Listing::new(None, self.listing.founders.try_into().unwrap());
+    }
+
+    /// Runs `telegraft recover --yes`. Returns none if that refuses.
+    pub(super) fn recover(&mut self, number: NodeId) -> Option<()> {
+        let now = self.tick();
+        let stored = self.directories.get_mut(&number)?;
+        stored.voters.contains(&stored.replica).then_some(())?;
+        stored.origins.push(stored.cluster);
+        stored.cluster = now;
+        stored.cluster_id += &format!(".recovered-{now}");
+        stored.voters = [stored.replica].into();
+        stored.begin_term(stored.term + 1);
+        stored.last += 1;
+        stored.is_users_choice = true;
+        Some(())
+    }
+
+    /// Starts a copy of the whole cluster that the backup is from, and sends no message.
+    pub(super) fn start_backup(&mut self) -> Option<()> {
+        let (term, last) = (self.tick(), self.tick());
+        let backup = self
+            .backup
+            .as_mut()
+            .filter(|copy| !copy.has_run_elsewhere)?;
+        backup.begin_term(term);
+        backup.last = last;
+        backup.has_run_elsewhere = true;
+        Some(())
+    }
+
+    pub(super) fn follow(&mut self, remedy: &Remedy) {
+        for number in &remedy.moved_away {
+            self.directories.remove(number).unwrap();
+        }
+        let mut renamed = BTreeMap::new();
+        for (replica, number) in &remedy.kept {
+            renamed.insert(*replica, self.directories.remove(number).unwrap());
+        }
+        self.directories.extend(renamed);
+        if let Some(replica) = remedy.recovered {
+            self.recover(replica).expect("`recover` accepts it");
+        }
+    }
+
+    /// The directories that the `plan` starts.
+    pub(super) fn started(&self, plan: &Plan) -> Vec<&Stored> {
+        let ids = plan.started.iter();
+        ids.filter_map(|id| self.directories.get(id)).collect()
+    }
+
+    /// The log of the replica that wins the election, if one can. The `plan` must be prepared.
+    pub(super) fn elect(&self, plan: &Plan) -> Option<Stored> {
+        self.elect_without(plan, &plan.order.deferred())
+    }
+
+    /// The same, while the `absent` replicas do not run.
+    pub(super) fn elect_without(&self, plan: &Plan, absent: &Ids) -> Option<Stored> {
+        let mut started = self.started(plan);
+        started.retain(|stored| !absent.contains(&stored.replica));
+        let winners = started.iter().filter(|candidate| {
+            let votes = started.iter().filter(|voter| {
+                candidate.voters.contains(&voter.replica) && voter.last <= candidate.last
+            });
+            votes.count() * 2 > candidate.voters.len()
+        });
+        // If several can win, assume the worst.
+        winners.min_by_key(|winner| winner.last).copied().cloned()
+    }
+
+    /// Creates the directories that the `plan` bootstraps, and writes `cluster.json`.
+    pub(super) fn prepare(&mut self, plan: &Plan) {
+        let new_cluster = self.tick();
+        let started = self.started(plan);
+        let cluster = started.first().map_or(new_cluster, |first| first.cluster);
+        for id in &plan.bootstrapped {
+            self.bootstrap(*id, cluster, &plan.cluster_id);
+        }
+        self.other_entries.insert("node-1.log");
+        self.listing.is_recorded = true;
+        self.listing.listed = &plan.started | &plan.withheld;
+        self.listing.removed = plan.removed.clone();
+    }
+
+    /// Runs the cluster, changes its members, and sends a message. Returns none if the cluster
+    /// has no majority for that.
+    pub(super) fn run(&mut self, plan: &Plan, change: Option<Change>) -> Option<()> {
+        let before_run = self.directories.clone();
+        self.prepare(plan);
+        let mut leader = self.elect(plan)?;
+        leader.begin_term(self.tick());
+        leader.has_run_elsewhere = false;
+        leader.is_users_choice = false;
+        let mut running: Ids = self.started(plan).iter().map(|up| up.replica).collect();
+        running.retain(|id| leader.voters.contains(id));
+        self.replicate(&mut leader, &running);
+        if let Some(change) = change {
+            let ids = &self.listing.listed | &self.listing.removed;
+            let ids = ids.iter().chain(leader.met.keys()).chain(&plan.unused);
+            let new = ids.max().unwrap() + 1;
+            self.bootstrap(new, leader.cluster, &leader.cluster_id);
+            self.listing.listed.insert(new);
+            running.insert(new);
+            leader.voters.insert(new);
+            self.replicate(&mut leader, &running);
+            if let Change::Replace { old, is_told } = change {
+                leader.voters.remove(&old).then_some(())?;
+                if is_told {
+                    self.replicate(&mut leader, &running);
+                }
+                running.remove(&old);
+                self.listing.listed.remove(&old);
+                self.listing.removed.insert(old);
+            }
+        }
+        (running.len() * 2 > leader.voters.len()).then_some(())?;
+        self.replicate(&mut leader, &running);
+        let copies = [before_run, self.directories.clone()];
+        leader.messages.insert(self.tick());
+        self.replicate(&mut leader, &running);
+        let mut directories = self.directories.clone();
+        directories.retain(|id, _| running.contains(id));
+        self.last_run = LastRun {
+            directories,
+            copies,
+            voters: leader.voters,
+            messages: leader.messages,
+        };
+        Some(())
+    }
+
+    /// Appends an entry to the leader's log, and copies its log and its records of peers.
+    fn replicate(&mut self, leader: &mut Stored, running: &Ids) {
+        leader.last = self.tick();
+        for id in running {
+            leader.met.extend(&self.directories[id].met);
+            leader.met.insert(*id, self.directories[id].directory_id);
+        }
+        for id in running {
+            let follower = self.directories.get_mut(id).unwrap();
+            *follower = Stored {
+                replica: *id,
+                directory_id: follower.directory_id,
+                ..leader.clone()
+            };
+            follower.met.remove(id);
+        }
+    }
+}
+
+impl Stored {
+    fn begin_term(&mut self, term: u64) {
+        self.earlier.push((self.term, self.last));
+        self.term = term;
+    }
+
+    fn files(&self) -> Directory {
+        let configuration = Configuration {
+            voters: self.voters.iter().map(|id| (*id, String::new())).collect(),
+            ..Configuration::default()
+        };
+        let met = self.met.iter();
+        Directory {
+            identity: Some(Identity {
+                cluster_id: self.cluster_id.clone(),
+                node_id: self.replica,
+                directory_id: self.directory_id.to_string(),
+            }),
+            log: Ok(LogEnd {
+                last: (self.term, self.last),
+                earlier: [&[(0, 0)], &self.earlier[..]].concat(),
+                current_term: self.term,
+                members: configuration.into(),
+            }),
+            met: met.map(|(id, known)| (*id, known.to_string())).collect(),
+        }
+    }
+}

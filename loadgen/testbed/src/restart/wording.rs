@@ -1,0 +1,259 @@
+//! The warnings of a start, and the text of a refusal.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use telegraft_cluster::raft::NodeId;
+use telegraft_cluster::shell::quote;
+
+use super::decision::{Loss, Plan, Refusal};
+use super::directory::{Directories, Directory};
+use super::remedy::Remedy;
+use crate::layout::replica_dir;
+
+/// The most entries of a data directory that a refusal names.
+const MAX_NAMED: usize = 12;
+
+/// The advice if no replica has the data.
+pub(crate) const RESTORE_ADVICE: &str = "restore a backup:
+  1. Move all node-<id> directories out of the data directory. Keep them: they may hold messages that the backup lacks.
+  2. Move the backup to node-<id> in the data directory. `telegraft recover --data-dir BACKUP` shows its id.
+  3. Run `telegraft recover --data-dir DIR --yes` for that directory, and start the cluster again.";
+
+pub(super) fn warnings(data_dir: &Path, directories: &Directories, plan: &Plan) -> Vec<String> {
+    let mut warnings = Vec::new();
+    warnings.extend(plan.loss.iter().map(loss_warning));
+    if !plan.awaited.is_empty() {
+        warnings.push(format!(
+            "The cluster has no majority without these members, which have no directory here: {}. \
+             It waits for them, so start them with `telegraft node`. If they are lost for good, stop \
+             the cluster, and run `telegraft recover --data-dir DIR` for a surviving replica.",
+            list(&plan.awaited)
+        ));
+    }
+    let unused = &(&plan.unused - &plan.superseded) - &plan.started_by_user;
+    if !unused.is_empty() {
+        let mut warning = "The cluster does not use these directories, so it does not serve \
+                           messages that only they hold:"
+            .to_owned();
+        for number in &unused {
+            warning += &describe(data_dir, *number, &directories[number]);
+        }
+        warning += "\nIf you do not need them, move them out of the data directory. To serve one of \
+                    them instead, stop the cluster, move all other node-<id> directories out, and \
+                    start it again: it then says if a step is missing.";
+        warnings.push(warning);
+    }
+    warnings
+}
+
+fn loss_warning(loss: &Loss) -> String {
+    match loss {
+        Loss::OlderData(returned) => format!(
+            "The cluster goes back to its earlier members. These replicas had been removed, and \
+             start again: {}. The messages written since their removal are missing, including \
+             those of a recovered cluster that ran without them.",
+            list(returned)
+        ),
+        Loss::Recovered(numbers) => format!(
+            "The messages of a recovered cluster are missing. It is in {}, but the replicas from \
+             before the recovery start, because cluster.json is lost and they may have run last.",
+            list(numbers.iter().map(|number| format!("node-{number}")))
+        ),
+    }
+}
+
+pub(super) fn started_by_user(id: NodeId) -> String {
+    format!(
+        "Replica {id}, in node-{id}, is a member that you start yourself. Unless it runs already, \
+         start it with `telegraft node`, as before."
+    )
+}
+
+pub(super) fn superseded(data_dir: &Path, id: NodeId) -> String {
+    let path = replica_dir(data_dir, id);
+    format!(
+        "Replica {id} was removed, so {} is not used.",
+        path.display()
+    )
+}
+
+/// Returns new lines with the choices after the replicas with the `newest` log have failed.
+pub(crate) fn newest_log_advice(data_dir: &Path, newest: &BTreeSet<NodeId>) -> String {
+    let remedy = Remedy {
+        kept: BTreeMap::new(),
+        moved_away: newest.clone(),
+        recovered: None,
+    };
+    format!(
+        "\nThe cluster does not start without the newest log, which is in {}. The other replicas may be older copies, and \
+         would overwrite its messages.\nRemove the cause, and start the cluster again. Or go on without that log, and \
+         keep it: it may hold acknowledged messages. For that, run these commands before the next start:\n  {}",
+        list(newest.iter().map(|id| format!("node-{id}"))),
+        commands(data_dir, &remedy).join("\n  ")
+    )
+}
+
+pub(super) fn refusal(
+    data_dir: &Path,
+    content: &[OsString],
+    directories: &Directories,
+    reason: Refusal,
+    remedies: &[Remedy],
+) -> String {
+    let mut text = format!(
+        "the cluster in {} does not start, and nothing was changed. {}",
+        data_dir.display(),
+        reason_text(reason)
+    );
+    if reason == Refusal::NoDirectory {
+        let mut names = list(content.iter().take(MAX_NAMED).map(|name| name.display()));
+        if content.len() > MAX_NAMED {
+            names += &format!(" and {} more", content.len() - MAX_NAMED);
+        }
+        return format!(
+            "{text} It holds: {names}.\nTo start afresh, move all that away, or give another \
+             --data-dir. To keep a chat, put its original directories back, or {RESTORE_ADVICE}"
+        );
+    }
+    for (number, directory) in directories {
+        text += &describe(data_dir, *number, directory);
+    }
+    if remedies.is_empty() {
+        return format!(
+            "{text}\nIf you still have the replicas' original directories, put them back. \
+             Otherwise start a new cluster with another --data-dir, or {RESTORE_ADVICE}"
+        );
+    }
+    if remedies.len() > 1 && reason == Refusal::SeparateClusters {
+        text += "\nChoose one cluster, because their messages cannot be merged.";
+    } else if remedies.len() > 1 {
+        text += "\nChoose one side, because their messages cannot be merged.";
+    }
+    for (choice, remedy) in (1..).zip(remedies) {
+        let names = remedy.kept.values().map(|number| format!("node-{number}"));
+        text.push('\n');
+        if remedies.len() > 1 {
+            text += &format!("Choice {choice}: ");
+        }
+        if remedy.recovered.is_some() {
+            text += match reason {
+                Refusal::Conflict => "Recover from ",
+                _ => "If you cannot put back the other replicas' latest directories, recover from ",
+            };
+            text += &list(names);
+            text += ". ⚠ Messages that it lacks are lost. Run:";
+        } else {
+            text += &format!("To serve the messages of {}, run:", list(names));
+        }
+        for command in commands(data_dir, remedy) {
+            text += &format!("\n  {command}");
+        }
+    }
+    text += "\nThen start the cluster again.";
+    if remedies.iter().any(|remedy| !remedy.moved_away.is_empty()) {
+        text += " Keep the moved directories: they may hold messages that the cluster lacks.";
+    }
+    if directories.values().any(|directory| directory.log.is_err()) {
+        text += &format!("\nIf an unusable directory had newer messages, {RESTORE_ADVICE}");
+    }
+    text
+}
+
+fn reason_text(reason: Refusal) -> &'static str {
+    match reason {
+        Refusal::NoDirectory => {
+            "A new chat begins only in an empty directory, and no node-<id> here has a replica's log."
+        }
+        Refusal::SeparateClusters => "Its directories belong to separate clusters:",
+        Refusal::Stranger => {
+            "The replicas that could start have never met another one that has data, so they may \
+             have lost their own:"
+        }
+        Refusal::Misnamed => "A directory has the name of another replica:",
+        Refusal::OutdatedMajority => {
+            "No majority of the voters has its latest data. Some directories are older copies, \
+             which could elect a leader that lacks the newer messages:"
+        }
+        Refusal::Conflict => {
+            "The log with the latest term would overwrite entries of other logs, which may be \
+             acknowledged messages. It may come from a backup that was started:"
+        }
+        Refusal::Denied => {
+            "This user may not read a directory, which may have the newest log. Correct its owner \
+             and modes, or go on without it:"
+        }
+        Refusal::NoMajority => "No majority of the voters has its data:",
+    }
+}
+
+/// Returns a new line that says what a directory holds.
+fn describe(data_dir: &Path, number: NodeId, directory: &Directory) -> String {
+    let mut line = format!("\n  {}", replica_dir(data_dir, number).display());
+    if let Some(identity) = &directory.identity {
+        let (cluster, owner) = (&identity.cluster_id, identity.node_id);
+        line += &format!(" belongs to cluster {cluster}, replica {owner}");
+        if owner != number {
+            line += &format!(" (its name must be node-{owner})");
+        }
+        line.push(',');
+    }
+    match &directory.log {
+        Ok(log)
+            if directory
+                .owner()
+                .is_some_and(|id| !log.members.contains(id)) =>
+        {
+            format!(
+                "{line} last index {} of term {}, not a member",
+                log.last.1, log.last.0
+            )
+        }
+        Ok(log) => format!("{line} last index {} of term {}", log.last.1, log.last.0),
+        Err(unusable) => format!("{line} cannot be used: {}", unusable.reason),
+    }
+}
+
+/// The shell commands of a remedy.
+fn commands(data_dir: &Path, remedy: &Remedy) -> Vec<String> {
+    let path = |number| replica_dir(data_dir, number);
+    let mut renamed = remedy.kept.clone();
+    renamed.retain(|replica, number| replica != number);
+    // Whatever has a name that is needed must go first, or `mv` would move a directory into it.
+    let mut moved = remedy.moved_away.clone();
+    moved.extend(renamed.keys().filter(|replica| path(**replica).exists()));
+
+    let mut commands = Vec::new();
+    let aside = free_name(data_dir);
+    if !moved.is_empty() {
+        let sources: Vec<String> = moved.iter().map(|number| quote(&path(*number))).collect();
+        commands.push(format!("mkdir {}", quote(&aside)));
+        commands.push(format!("mv {} {}", sources.join(" "), quote(&aside)));
+    }
+    for (replica, number) in renamed {
+        let source = if moved.contains(&number) {
+            replica_dir(&aside, number)
+        } else {
+            path(number)
+        };
+        commands.push(format!("mv {} {}", quote(&source), quote(&path(replica))));
+    }
+    if let Some(replica) = remedy.recovered {
+        let directory = quote(&path(replica));
+        commands.push(format!("telegraft recover --data-dir {directory} --yes"));
+    }
+    commands
+}
+
+/// A new directory for the directories that a remedy moves away.
+fn free_name(data_dir: &Path) -> PathBuf {
+    let mut paths = (1..=u64::MAX).map(|number| data_dir.join(format!("unused-{number}")));
+    let free = paths.find(|path| !path.exists());
+    free.expect("no directory has that many entries")
+}
+
+fn list(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let texts: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    texts.join(", ")
+}
