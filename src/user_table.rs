@@ -3,7 +3,7 @@
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::PathBuf;
 
-use telegraft_formats::run_table::{Choices, RowKind};
+use telegraft_import::{Choices, RowKind};
 
 use crate::exit::Failure;
 

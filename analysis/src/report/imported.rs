@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use telegraft_formats::results::{Row as _, RunRow, SCHEMA_VERSION};
-use telegraft_formats::run_table::{Choices, path_argument};
+use telegraft_import::{Choices, path_argument};
 
 use super::document::{Block, Document, Text};
 use super::output::summary::styled_blocks;

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use telegraft_analysis::report::ForeignReport;
 use telegraft_analysis::report::query::{PlotLayout, Query, TableFormat, TableLayout};
-use telegraft_formats::run_table::Choices;
+use telegraft_import::Choices;
 
 use crate::query::{filtered, query, svg, table};
 

@@ -4,7 +4,7 @@ use std::fs;
 
 use telegraft_analysis::report::ForeignReport;
 use telegraft_analysis::report::query::PlotLayout;
-use telegraft_formats::run_table::Choices;
+use telegraft_import::Choices;
 
 use super::trials::{are_flagged, column, write};
 use crate::query::{query, table, texts};

@@ -22,7 +22,7 @@ use std::fs;
 use telegraft_analysis::AnalysisError;
 use telegraft_analysis::report::ForeignReport;
 use telegraft_analysis::report::query::Query;
-use telegraft_formats::run_table::Choices;
+use telegraft_import::Choices;
 
 use crate::query::{query, table};
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::report::query::{PlotLayout, Query, TableLayout};
-use telegraft_formats::run_table::{Choices, RowKind};
+use telegraft_import::{Choices, RowKind};
 
 use crate::query::{points, svg, table};
 

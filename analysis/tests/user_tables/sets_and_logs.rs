@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 use telegraft_analysis::report::ForeignReport;
-use telegraft_formats::run_table::{Choices, RowKind};
+use telegraft_import::{Choices, RowKind};
 
 fn report(files: &[(&str, &str)], choices: &Choices) -> Result<Value, String> {
     let dir = tempfile::tempdir().unwrap();

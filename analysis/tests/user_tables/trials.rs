@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use telegraft_analysis::report::ForeignReport;
 use telegraft_analysis::report::query::{PlotLayout, Query, TableFormat, TableLayout};
-use telegraft_formats::run_table::{Choices, RowKind};
+use telegraft_import::{Choices, RowKind};
 
 use super::outcomes::messages;
 use crate::query::{filtered, points, query, table};

@@ -9,13 +9,12 @@
 //! |---|---|
 //! | [`encoding`] | bytes as text |
 //! | [`home`] | paths without the user's home directory |
-//! | `csv_reader` | CSV files as people save them |
+//! | [`csv_reader`] | CSV files as people save them |
 //! | [`workload`] | what clients do and when, and recordings of it |
 //! | [`systems`] | the systems that can be measured, and their guarantees |
 //! | [`settings`] | the table of settings, from which options, keys, columns and phrases follow |
 //! | [`places`] | the sites of replicas and clients, and the resulting lower bound on latency |
 //! | [`results`] | the result files and verdicts |
-//! | [`run_table`] | users' own tables of results |
 //! | [`suite`] | the files that say which systems run which workloads |
 
 #![warn(
@@ -23,12 +22,11 @@
     reason = "it panics when stderr cannot be written: use `say!`"
 )]
 
-mod csv_reader;
+pub mod csv_reader;
 pub mod encoding;
 pub mod home;
 pub mod places;
 pub mod results;
-pub mod run_table;
 pub mod settings;
 pub mod suite;
 pub mod systems;

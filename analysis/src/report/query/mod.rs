@@ -33,7 +33,7 @@ pub use renames::Rename;
 pub(crate) use results::{MAX_RATE, Results};
 pub use saved::{is_saved_svg, is_saved_table, marked_as_saved};
 pub use table::{TableFormat, TableLayout};
-use telegraft_formats::run_table::Choices;
+use telegraft_import::Choices;
 pub(crate) use view::View;
 
 use super::document::text::one_line;

@@ -1,6 +1,6 @@
 //! The first table of a request log: a row for each configuration, whatever its outcomes.
 
-use telegraft_formats::run_table::{self, Aggregate, Basis, Meaning, Requests, RunTable};
+use telegraft_import::{Aggregate, Basis, Meaning, Requests, RunTable};
 
 use super::dataset::{ERRORS_PERCENT, OPS_PER_S, REQUESTS};
 use super::figures::{MetricNames, latency_names};
@@ -86,7 +86,7 @@ pub(super) fn latency_doubts(log: &RunTable, aggregate: &Aggregate) -> Vec<Doubt
     marks::named(marks::flaws(log, &aggregate.rows), &name)
 }
 
-fn statistics(log: &RunTable) -> Vec<&run_table::Column> {
+fn statistics(log: &RunTable) -> Vec<&telegraft_import::Column> {
     let mut found: Vec<_> = log.columns.iter().collect();
     found.retain(|column| column.basis == Basis::Computed && STATISTICS.contains(&column.meaning));
     found.sort_by_key(|column| (&column.series, column.meaning));

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::iter::zip;
 
-use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
+use telegraft_import::{Basis, Column, Meaning, RunTable};
 
 use super::figures::{columns, texts, varied};
 use crate::lists::grouped_by;

@@ -1,6 +1,6 @@
 //! The rows of the table of effects: how the main metric changes along each setting.
 
-use telegraft_formats::run_table::{Meaning, RunTable};
+use telegraft_import::{Meaning, RunTable};
 
 use super::axes::{Axis, Curve, is_numeric};
 use super::figures::{Measure, outcome_columns, phrase, setting_name, texts};

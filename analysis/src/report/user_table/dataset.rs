@@ -1,7 +1,7 @@
 //! A user's table as the input of `telegraft table` and `telegraft plot`.
 
 use telegraft_formats::results::{Percentile, SettingValue};
-use telegraft_formats::run_table::{Basis, Column, Meaning, Requests, RunTable};
+use telegraft_import::{Basis, Column, Meaning, Requests, RunTable};
 
 use super::figures::{
     Measure, MetricNames, columns, latency_names, measures, other_measures, outcome_measures,

@@ -1,6 +1,6 @@
 //! Names the metric and setting columns of a user's table, and aggregates metrics over trials.
 
-use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
+use telegraft_import::{Basis, Column, Meaning, RunTable};
 
 use crate::number::{Number, mean};
 use crate::report::document::text::one_line;

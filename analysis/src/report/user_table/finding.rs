@@ -2,7 +2,7 @@
 
 use std::iter::zip;
 
-use telegraft_formats::run_table::{Aggregate, Meaning};
+use telegraft_import::{Aggregate, Meaning};
 
 use super::aggregate::latency_doubts;
 use super::comparisons::are_failed_requests;

@@ -2,10 +2,8 @@
 
 use std::iter::zip;
 
-use telegraft_formats::run_table::{
-    Column, Flaw, LATENCIES_APART, Meaning, RATES_APART, RunErrors, RunTable,
-};
 use telegraft_formats::suite::DEFAULT_MAX_ERRORS;
+use telegraft_import::{Column, Flaw, LATENCIES_APART, Meaning, RATES_APART, RunErrors, RunTable};
 
 use super::figures::{columns, outcome_columns, phrase, varied};
 use crate::groups::distortion::{Distortion, WorstRun};

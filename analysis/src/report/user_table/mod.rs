@@ -15,7 +15,7 @@ mod throughput_notes;
 
 use std::path::{Path, PathBuf};
 
-use telegraft_formats::run_table::{Choices, RowCounts, RunTable};
+use telegraft_import::{Choices, RowCounts, RunTable};
 
 use crate::AnalysisError;
 use crate::groups::distortion::Distortion;

@@ -1,9 +1,7 @@
 //! What a reader must know about a user's table: what is left out or doubtful, and which guesses an
 //! option can change.
 
-use telegraft_formats::run_table::{
-    Basis, Column, Flaw, Line, Meaning, RATES_APART, RunTable, option,
-};
+use telegraft_import::{Basis, Column, Flaw, Line, Meaning, RATES_APART, RunTable, option};
 
 use super::axes::Axis;
 use super::figures::{columns, columns_at, measures, outcome_columns, phrase, varied};

@@ -3,7 +3,7 @@
 use std::iter::zip;
 use std::slice::from_ref;
 
-use telegraft_formats::run_table::Meaning;
+use telegraft_import::Meaning;
 
 use super::UserContext;
 use super::axes::{Axis, is_numeric};

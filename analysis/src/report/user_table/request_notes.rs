@@ -3,7 +3,7 @@
 
 use std::ptr;
 
-use telegraft_formats::run_table::{
+use telegraft_import::{
     Basis, Column, Meaning, Requests, RowCounts, RunTable, StatusConflict, option,
 };
 

@@ -4,7 +4,7 @@
 
 use std::iter::zip;
 
-use telegraft_formats::run_table::{self, Basis, Meaning, RunTable};
+use telegraft_import::{Basis, Meaning, RunTable};
 
 use super::dataset::{REQUESTS, WITHOUT_LATENCY};
 use super::figures::{
@@ -90,7 +90,7 @@ pub(super) fn pooled(log: &RunTable, mut inputs: Vec<String>) -> Option<Table> {
     Some(builder.finish())
 }
 
-pub(super) fn setting_column(setting: &run_table::Column) -> Column {
+pub(super) fn setting_column(setting: &telegraft_import::Column) -> Column {
     let name = setting_name(setting);
     let key = match setting.meaning {
         Meaning::Label => format!("label_{name}"),
@@ -105,7 +105,7 @@ pub(super) fn setting_column(setting: &run_table::Column) -> Column {
     }
 }
 
-pub(super) fn setting_cell(setting: &run_table::Column, row: usize) -> Cell {
+pub(super) fn setting_cell(setting: &telegraft_import::Column, row: usize) -> Cell {
     match setting.numbers[row] {
         // The file may have another decimal mark.
         Some(load) if setting.meaning == Meaning::Load => Cell::text(load.to_string()),

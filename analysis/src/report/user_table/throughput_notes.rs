@@ -2,7 +2,7 @@
 
 use std::mem::discriminant;
 
-use telegraft_formats::run_table::{
+use telegraft_import::{
     Aggregate, Column, MIN_REQUESTS, Meaning, Obstacle, Requests, RunTable, Throughput,
     Uncertainty, Unit,
 };

@@ -19,7 +19,7 @@ pub(crate) struct CsvError {
 
 /// What is wrong with a line or a value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Cause {
+pub enum Cause {
     /// The file has no text.
     #[error("it is empty")]
     Empty,
@@ -116,7 +116,7 @@ pub(crate) enum Cause {
 }
 
 /// Returns the start of a value, for an error.
-pub(crate) fn truncated(value: &str) -> String {
+pub fn truncated(value: &str) -> String {
     match value.char_indices().nth(MAX_SHOWN) {
         Some((end, _)) => format!("{}…", &value[..end]),
         None => value.to_owned(),

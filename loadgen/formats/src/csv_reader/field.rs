@@ -82,7 +82,7 @@ impl<'de> SeqAccess<'de> for FieldCursor<'de> {
 /// Whether a spreadsheet has saved the error of a formula. In any language that is `#`, one word in
 /// capitals, and `!` or `?`: `#REF!`, `#¿NOMBRE?`, `#ДЕЛ/0!`. Only `#N/A` and its translations may
 /// lack the `!` or `?`.
-pub(crate) fn is_formula_error(text: &str) -> bool {
+pub fn is_formula_error(text: &str) -> bool {
     const MISSING: [&str; 5] = ["NV", "YOK", "HIÁNYZIK", "NEDOSTUPNÝ", "NENÍ_K_DISPOZICI"];
     let Some(name) = text.strip_prefix('#') else {
         return false;

@@ -16,13 +16,15 @@ const SEPARATORS: [u8; 3] = *b",;\t";
 const MAX_TITLE_LINES: usize = 10;
 
 /// Scores a line as a header.
-pub(crate) type Scorer<'a> = dyn Fn(&[String]) -> HeaderScore + 'a;
+pub type Scorer<'a> = dyn Fn(&[String]) -> HeaderScore + 'a;
 
 /// How much a line looks like a header. Scores compare field by field.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct HeaderScore {
-    pub(crate) known_names: usize,
-    pub(crate) tie_breaker: usize,
+pub struct HeaderScore {
+    /// The number of column names that the reader knows.
+    pub known_names: usize,
+    /// Decides between lines with equally many known names.
+    pub tie_breaker: usize,
 }
 
 /// The line with the column names, and the format of the rows below it.
@@ -43,7 +45,7 @@ pub(super) struct Header {
 }
 
 /// Returns a column's name as it is compared: in lower case, with `_` between words.
-pub(crate) fn normal_name(name: &str) -> String {
+pub fn normal_name(name: &str) -> String {
     name.trim().to_lowercase().replace([' ', '-'], "_")
 }
 

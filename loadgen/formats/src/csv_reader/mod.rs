@@ -17,17 +17,18 @@
 mod error;
 mod field;
 mod head;
-pub(crate) mod number;
+pub mod number;
 mod quotes;
 mod records;
 
 use std::io::{self, Read};
 
-pub(crate) use error::{Cause, CsvError, truncated};
+pub(crate) use error::CsvError;
+pub use error::{Cause, truncated};
 use field::Fields;
-pub(crate) use field::is_formula_error;
-use head::{Header, Scorer};
-pub(crate) use head::{HeaderScore, normal_name};
+pub use field::is_formula_error;
+use head::Header;
+pub use head::{HeaderScore, Scorer, normal_name};
 use records::Records;
 use serde::Deserialize;
 
@@ -38,7 +39,7 @@ const SAMPLE_BYTES: u64 = 64 * 1024;
 
 /// Why a file cannot be read.
 #[derive(Debug)]
-pub(crate) enum Failure {
+pub enum Failure {
     /// The operating system reported an error.
     Io(io::Error),
     /// The line with this number is bad.
@@ -52,7 +53,7 @@ impl From<io::Error> for Failure {
 }
 
 /// A CSV file, read row by row in bounded memory.
-pub(crate) struct CsvFile<R> {
+pub struct CsvFile<R> {
     records: Records<R>,
     header: Header,
 }
@@ -88,8 +89,11 @@ pub(crate) fn open_any<R: Read>(
     })
 }
 
-/// Does the same as [`open_any`]. The header is the line with the highest `score`.
-pub(crate) fn open_by<R: Read>(
+/// Opens a CSV file whose header is the line with the highest `score`.
+///
+/// # Errors
+/// The file cannot be read or has no text.
+pub fn open_by<R: Read>(
     input: R,
     score: &Scorer<'_>,
 ) -> Result<CsvFile<impl Read + use<R>>, Failure> {
@@ -108,17 +112,17 @@ pub(crate) fn open_by<R: Read>(
 
 impl<R: Read> CsvFile<R> {
     /// Returns the number of the line with the column names, and the names.
-    pub(crate) fn header(&self) -> (u64, &[String]) {
+    pub fn header(&self) -> (u64, &[String]) {
         (self.header.line, &self.header.names)
     }
 
     /// Returns the byte between fields.
-    pub(crate) fn separator(&self) -> u8 {
+    pub fn separator(&self) -> u8 {
         self.header.separator
     }
 
     /// Reads `10,29` as one field if the header has only one, and so shows no separator.
-    pub(crate) fn keep_commas_in_single_column(&mut self) {
+    pub fn keep_commas_in_single_column(&mut self) {
         if self.header.width == 1 {
             self.records.set_separator(b';');
         }
@@ -129,7 +133,7 @@ impl<R: Read> CsvFile<R> {
     ///
     /// # Errors
     /// The file cannot be read.
-    pub(crate) fn next(&mut self) -> io::Result<Option<(u64, Result<RawRow<'_>, Cause>)>> {
+    pub fn next_row(&mut self) -> io::Result<Option<(u64, Result<RawRow<'_>, Cause>)>> {
         while let Some((line, read)) = self.records.next()? {
             if let Err(cause) = read {
                 return Ok(Some((line, Err(cause))));
@@ -145,7 +149,7 @@ impl<R: Read> CsvFile<R> {
 }
 
 /// A row whose values are not parsed yet.
-pub(crate) struct RawRow<'r>(Fields<'r>);
+pub struct RawRow<'r>(Fields<'r>);
 
 impl<'r> RawRow<'r> {
     /// Parses the row into the type whose fields are the columns.
@@ -165,7 +169,7 @@ impl<'r> RawRow<'r> {
 
     /// Checks the number of fields. A row may lack the unnamed columns at its end, and may have
     /// more blank fields than the header.
-    pub(crate) fn check_width(&self) -> Result<(), Cause> {
+    pub fn check_width(&self) -> Result<(), Cause> {
         let Fields { record, header } = self.0;
         let found = record.len();
         let named = header.names.len();
@@ -179,11 +183,11 @@ impl<'r> RawRow<'r> {
     }
 
     /// Whether the file ends with this row, without a line break.
-    pub(crate) fn lacks_line_break(&self) -> bool {
+    pub fn lacks_line_break(&self) -> bool {
         !self.0.record.has_line_break
     }
 
-    /// Whether the file ends within or before a value that [`RawRow::read`] uses.
+    /// Whether the file ends within or before a value that `read` uses.
     pub(crate) fn may_be_cut_off(&self) -> bool {
         let Fields { record, header } = self.0;
         let mut positions = header
@@ -194,7 +198,7 @@ impl<'r> RawRow<'r> {
     }
 
     /// Returns the field at a position in the file.
-    pub(crate) fn text(&self, index: usize) -> &'r str {
+    pub fn text(&self, index: usize) -> &'r str {
         self.0.text(index)
     }
 

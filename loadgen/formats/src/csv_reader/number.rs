@@ -8,7 +8,7 @@ use super::error::{Cause, truncated};
 const MAX_WITH_EXPONENT: f64 = 1e11;
 
 /// The decimal mark of a file, `.` or `,`; none if it is unknown.
-pub(crate) type DecimalMark = Option<char>;
+pub type DecimalMark = Option<char>;
 
 const MARKS: [char; 2] = ['.', ','];
 
@@ -28,9 +28,9 @@ pub(crate) fn revealed_mark(field: &str) -> DecimalMark {
     field.chars().find(|c| MARKS.contains(c))
 }
 
-/// Returns the only decimal mark with which a text is a number. Unlike [`revealed_mark`], it trusts
+/// Returns the only decimal mark with which a text is a number. Unlike `revealed_mark`, it trusts
 /// thousands separators too, so the text must be meant as a number: `10.100.200.250` needs a comma.
-pub(crate) fn required_mark(text: &str) -> DecimalMark {
+pub fn required_mark(text: &str) -> DecimalMark {
     let last = text.bytes().rposition(|byte| matches!(byte, b'.' | b','))?;
     let before = text[..last].trim_start_matches('-');
     if may_group_thousands(before, &text[last + 1..]) || real(text, None).is_err() {
@@ -97,7 +97,7 @@ fn normalized(text: &str, decimal: DecimalMark) -> Result<Cow<'_, str>, Cause> {
 }
 
 /// Parses a number that may have a fraction.
-pub(crate) fn real(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
+pub fn real(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
     if decimal == Some('.')
         && let Ok(number) = text.parse()
     {
@@ -112,7 +112,7 @@ pub(crate) fn real(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
 }
 
 /// Parses a whole number. A fraction of zeros is allowed.
-pub(crate) fn whole(text: &str, decimal: DecimalMark) -> Result<u64, Cause> {
+pub fn whole(text: &str, decimal: DecimalMark) -> Result<u64, Cause> {
     if let Ok(number) = text.parse() {
         return Ok(number);
     }

@@ -36,7 +36,7 @@ fn read(bytes: &[u8]) -> (Vec<(u64, Row)>, Vec<String>) {
         Err(Failure::Line(line, cause)) => return (rows, vec![format!("{line}: {cause}")]),
         Err(Failure::Io(error)) => panic!("{error}"),
     };
-    while let Some((line, row)) = file.next().expect("memory is read") {
+    while let Some((line, row)) = file.next_row().expect("memory is read") {
         match row.map_err(CsvError::from).and_then(|row| row.read()) {
             Ok(row) => rows.push((line, row)),
             Err(cause) => errors.push(format!("{line}: {cause}")),

@@ -6,7 +6,7 @@
 mod floor;
 mod list;
 mod matrix;
-pub(crate) mod unit;
+pub mod unit;
 
 use std::collections::BTreeSet;
 use std::time::Duration;

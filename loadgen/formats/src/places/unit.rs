@@ -20,7 +20,7 @@ pub(super) enum DefaultUnit {
 
 /// Returns the symbol of the unit that a word names without doubt. Several languages share the
 /// stems of the long names.
-pub(crate) fn symbol(word: &str) -> Option<&'static str> {
+pub fn symbol(word: &str) -> Option<&'static str> {
     let word = word.to_lowercase().replace(['µ', 'μ'], "micro");
     match word.replace('k', "c").as_str() {
         "ms" | "msec" | "msecs" | "millis" => Some("ms"),

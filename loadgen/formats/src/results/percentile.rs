@@ -33,7 +33,7 @@ impl Percentile {
     }
 
     /// The nearest rank among `count` samples, from 1.
-    pub(crate) fn rank(self, count: u64) -> u64 {
+    pub fn rank(self, count: u64) -> u64 {
         (count * self.per_million.clamp(1, 1_000_000)).div_ceil(1_000_000)
     }
 

@@ -86,7 +86,7 @@ fn visit_rows<T: Row>(
         Failure::Io(error) => io_error(error),
         Failure::Line(line, cause) => bad_line(line, cause),
     })?;
-    while let Some((line, row)) = reader.next().map_err(io_error)? {
+    while let Some((line, row)) = reader.next_row().map_err(io_error)? {
         let may_be_cut_off = row.as_ref().is_ok_and(csv_reader::RawRow::may_be_cut_off);
         let row = match row {
             Ok(row) => parse(&row, line),

@@ -6,11 +6,12 @@ use super::local_time;
 use crate::encoding::decoder;
 
 /// How many bytes at the start of a file show its format.
-pub(crate) const START_BYTES: u64 = 512;
+pub const START_BYTES: u64 = 512;
 
 /// A format of exports that Telegraft does not read.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum OtherFormat {
+pub enum OtherFormat {
+    /// A ZIP archive, such as a workbook.
     #[error(
         "it is a ZIP archive, and a replay needs CSV: unpack it with unzip. If it is a workbook (.xlsx, .ods), save it as CSV"
     )]
@@ -18,15 +19,18 @@ pub(crate) enum OtherFormat {
     /// A compressed file, with the name of the program that unpacks it.
     #[error("it is compressed with {0}, and a replay needs plain CSV: unpack it with {0} -d")]
     Compressed(&'static str),
+    /// JSON, as most chat services export it.
     #[error(
         "it is JSON, and a replay needs CSV with a time and a user for each message. docs/replay.md has jq commands that \
          convert the exports of Slack, Discord and Telegram"
     )]
     Json,
+    /// HTML or XML.
     #[error(
         "it is HTML or XML, and a replay needs CSV: export the chat as CSV, or as JSON, which docs/replay.md shows how to convert"
     )]
     Markup,
+    /// A chat as plain text.
     #[error(
         "it is a chat as plain text, and a replay needs CSV: make a table of it with the columns time, user and text"
     )]
@@ -35,7 +39,7 @@ pub(crate) enum OtherFormat {
 
 impl OtherFormat {
     /// Recognizes a binary file by its start.
-    pub(crate) fn of_bytes(start: &[u8]) -> Option<OtherFormat> {
+    pub fn of_bytes(start: &[u8]) -> Option<OtherFormat> {
         match start {
             [b'P', b'K', 3, 4, ..] => Some(OtherFormat::Zip),
             [0x1f, 0x8b, ..] => Some(OtherFormat::Compressed("gzip")),

@@ -63,7 +63,7 @@ pub(super) fn parse(
         rooms: NameNumbers::default(),
         steps: Vec::new(),
     };
-    while let Some((line, row)) = reader.next().map_err(ParseError::Io)? {
+    while let Some((line, row)) = reader.next_row().map_err(ParseError::Io)? {
         let row = row.map_err(LineError::from);
         row.and_then(|row| rows.add(&row, line, max_lines))
             .map_err(|error| ParseError::Line(line, error))?;

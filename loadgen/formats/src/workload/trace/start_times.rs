@@ -12,7 +12,7 @@ const MAX_FRACTION_DIGITS: usize = 9;
 /// Why a cell is no start of a request.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
-pub(crate) struct StartError(#[from] Problem);
+pub struct StartError(#[from] Problem);
 
 #[derive(Debug, thiserror::Error)]
 enum Problem {
@@ -30,7 +30,7 @@ enum Problem {
 
 /// Reads a column of times, and checks that they can be subtracted from each other.
 #[derive(Default)]
-pub(crate) struct StartTimes {
+pub struct StartTimes {
     /// The clock of the first time.
     clock: Option<Clock>,
     /// The first date of the current file.
@@ -48,12 +48,12 @@ struct ParsedSecond {
 
 impl StartTimes {
     /// Continues with a file that may write its dates in another order.
-    pub(crate) fn begin_file(&mut self) {
+    pub fn begin_file(&mut self) {
         self.first_date = None;
     }
 
     /// Returns a time in nanoseconds.
-    pub(crate) fn read(&mut self, text: &str) -> Result<u64, StartError> {
+    pub fn read(&mut self, text: &str) -> Result<u64, StartError> {
         let moment = self.moment(text).map_err(|error| match error {
             TimeError::Rounded(_) | TimeError::Ticks(_) | TimeError::Year(_) => {
                 Problem::Time(error)
