@@ -9,16 +9,20 @@ use std::{env, fs};
 
 /// The program's sources. If one of them changes, the revision may become "dirty". Tests are not among them, so
 /// that a changed test does not build the program again.
-const SOURCES: [&str; 20] = [
+const SOURCES: [&str; 26] = [
     "Cargo.lock",
     "Cargo.toml",
     "analysis/Cargo.toml",
+    "analysis/import/Cargo.toml",
+    "analysis/import/src",
     "analysis/src",
     "build.rs",
     "cluster/Cargo.toml",
     "cluster/raft/Cargo.toml",
     "cluster/raft/src",
     "cluster/src",
+    "cluster/types/Cargo.toml",
+    "cluster/types/src",
     "history/Cargo.toml",
     "history/src",
     "loadgen/Cargo.toml",
@@ -28,6 +32,8 @@ const SOURCES: [&str; 20] = [
     "loadgen/generator/Cargo.toml",
     "loadgen/generator/src",
     "loadgen/src",
+    "loadgen/testbed/Cargo.toml",
+    "loadgen/testbed/src",
     "src",
     "workloads",
 ];

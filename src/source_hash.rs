@@ -43,6 +43,25 @@ mod tests {
         source_hash(root.path(), &["Cargo.toml", "src"])
     }
 
+    /// Otherwise a build with an edit in that crate would report the revision without it.
+    #[test]
+    fn the_revision_covers_every_crate_of_the_program() {
+        let build_script = include_str!("../build.rs");
+        // Only the program's crates have a version after their path.
+        let crates: Vec<&str> = include_str!("../Cargo.toml")
+            .lines()
+            .filter_map(|line| line.split_once("{ path = \"")?.1.split_once("\", version"))
+            .map(|(path, _)| path)
+            .collect();
+        assert!(crates.contains(&"cluster"), "{crates:?}");
+        for path in crates {
+            for source in ["Cargo.toml", "src"] {
+                let entry = format!("\"{path}/{source}\",");
+                assert!(build_script.contains(&entry), "build.rs lacks {entry}");
+            }
+        }
+    }
+
     #[test]
     fn only_an_edit_of_the_sources_changes_the_hash() {
         let log = ("src/log/mod.rs", "fsync");
