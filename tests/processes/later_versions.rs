@@ -125,6 +125,7 @@ async fn a_replica_that_receives_a_later_entry_stops_without_storing_it() {
         from: 2,
         to: 1,
         directory: "d2".to_owned(),
+        address: None,
     };
     for (frame, why) in [
         (append(2, LATER), "command version 2"),

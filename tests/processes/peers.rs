@@ -2,17 +2,21 @@
 
 use std::fs;
 
+use rustix::process::Signal;
+use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use crate::chat::{Chat, Load, metric};
-use crate::harness::{Cluster, until};
+use crate::harness::{Cluster, Port, until};
+use crate::runs::{Running, path_in, telegraft};
 
 pub(crate) const VERSION: u32 = 1;
 pub(crate) const KIND_APPEND_ENTRIES: u8 = 3;
 const KIND_TIMEOUT_NOW: u8 = 8;
 const KIND_HELLO: u8 = 11;
 pub(crate) const KIND_WELCOME: u8 = 12;
+const KIND_REFUSED: u8 = 13;
 
 /// Encodes a frame in the format of the peer protocol.
 pub(crate) fn frame(kind: u8, body: &[u8]) -> Vec<u8> {
@@ -22,7 +26,7 @@ pub(crate) fn frame(kind: u8, body: &[u8]) -> Vec<u8> {
     [&length.to_le_bytes(), &crc.to_le_bytes(), &content[..]].concat()
 }
 
-/// The first message of a peer.
+/// The first message of a peer: the plain hello, with which version 0.2.0 retries a closed connection.
 #[derive(Clone)]
 pub(crate) struct Hello {
     pub(crate) magic: [u8; 4],
@@ -31,6 +35,8 @@ pub(crate) struct Hello {
     pub(crate) from: u64,
     pub(crate) to: u64,
     pub(crate) directory: String,
+    /// The sender's address for peers.
+    pub(crate) address: Option<String>,
 }
 
 impl Hello {
@@ -48,6 +54,9 @@ impl Hello {
         body.extend_from_slice(&self.to.to_le_bytes());
         text(&mut body, &self.directory);
         text(&mut body, "http://127.0.0.1:1");
+        if let Some(address) = &self.address {
+            text(&mut body, address);
+        }
         frame(KIND_HELLO, &body)
     }
 }
@@ -93,6 +102,7 @@ async fn invalid_peers_are_dropped_and_counted_and_do_no_harm() {
         from: stopped,
         to: target.id,
         directory: identity["directory_id"].as_str().expect("an id").to_owned(),
+        address: None,
     };
     let hello = |change: fn(&mut Hello)| {
         let mut hello = valid.clone();
@@ -180,6 +190,40 @@ async fn invalid_peers_are_dropped_and_counted_and_do_no_harm() {
         .expect("it starts again");
     let sent = load.stop().await;
     chat.holds_exactly(&sent).await;
+}
+
+/// A replica without a leader admits an unlisted peer only by its status, which a plain hello lacks.
+#[tokio::test]
+async fn a_plain_hello_is_accepted_only_from_a_member() {
+    let dir = TempDir::new().expect("a directory");
+    let [own, absent] = [Port::reserve(), Port::reserve()];
+    let address = own.address();
+    let peers = format!("1={address},2={}", absent.address());
+    let mut command = telegraft(&["node", "--id", "1", "--listen", "127.0.0.1:0"]);
+    command.args(["--peer-listen", &address, "--peers", &peers]);
+    command.args(["--cluster-id", "mixed", "--bootstrap"]);
+    command.args(["--data-dir", &path_in(dir.path(), "node")]);
+    let node = Running::start(&mut command);
+    until("the node listens", async || {
+        TcpStream::connect(&address).await.ok()
+    })
+    .await;
+
+    for (from, kind) in [(2, KIND_WELCOME), (3, KIND_REFUSED)] {
+        let hello = Hello {
+            magic: *b"TGPL",
+            version: VERSION,
+            cluster: "mixed".to_owned(),
+            from,
+            to: 1,
+            directory: format!("d{from}"),
+            address: Some(absent.address()),
+        };
+        let answer = exchange(&address, &hello.bytes()).await;
+        assert_eq!(answer.get(8), Some(&kind), "replica {from}");
+    }
+    node.signal(Signal::TERM);
+    node.ended().await.exits_with(0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

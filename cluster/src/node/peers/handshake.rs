@@ -127,7 +127,7 @@ pub(super) struct Connection {
     pub(super) newest_kind: u8,
 }
 
-/// Connects to `peer`, whichever version it runs. With `says_address`, the hello includes this replica's address, because
+/// Connects to `peer`. With `says_address`, the hello includes this replica's address, because
 /// the peer may have missed the change that made this replica a member.
 pub(super) async fn connect(
     local: &Local,
@@ -140,26 +140,20 @@ pub(super) async fn connect(
         .all()
         .get(&local.context.id)
         .map(ToString::to_string);
-    let plain = Hello {
+    let hello = Hello {
         cluster_id: local.identity.cluster_id.clone(),
         from: local.identity.node_id,
         to: peer,
         directory_id: local.identity.directory_id.clone(),
         url: local.url.clone(),
         peer: own_address.filter(|_| says_address),
-        status: None,
-    };
-    let full = Hello {
         status: Some(member_status::status_for(local, peer)),
-        ..plain.clone()
     };
-    match introduce(local, address, &full).await {
-        Err(ConnectError::Closed(_)) => {}
-        other => return other,
+    match introduce(local, address, &hello).await {
+        // The connection may have ended only because the peer was starting.
+        Err(ConnectError::Closed(_)) => introduce(local, address, &hello).await,
+        other => other,
     }
-    let fallback = introduce(local, address, &plain).await?;
-    // The first connection may have ended only because the peer was starting. Then it understands the full hello now.
-    Ok(introduce(local, address, &full).await.unwrap_or(fallback))
 }
 
 /// Opens a connection, and makes the handshake with this hello.
@@ -339,8 +333,8 @@ fn check(local: &Local, hello: &Hello) -> Result<(), Refusal> {
 /// another cluster with the same id, to which an operator has added this address. Its log would overwrite this replica's.
 fn is_related(local: &Local, hello: &Hello) -> bool {
     let Some(theirs) = &hello.status else {
-        // An earlier version does not say what it knows.
-        return true;
+        // The peer connects again after the refusal, and then sends its status.
+        return false;
     };
     let knows_this_replica = match &theirs.receiver_directory {
         Some(directory_id) => *directory_id == local.identity.directory_id,

@@ -21,9 +21,9 @@ pub struct Hello {
     pub directory_id: String,
     /// The sender's HTTP address.
     pub url: String,
-    /// The sender's address for peers, for a receiver that does not know it.
+    /// The sender's address for peers. It is sent only after a refusal, because the receiver may not know the sender.
     pub peer: Option<String>,
-    /// None in the plain hello, which all versions understand.
+    /// None in the plain hello, which only version 0.2.0 and earlier send.
     pub status: Option<MemberStatus>,
 }
 
@@ -97,9 +97,8 @@ impl MemberStatus {
                 value: value.into(),
             })
         };
-        // The status of an earlier version lacks this field, which is then empty.
         let addresses = |reader: &mut Reader| -> Result<Vec<String>, DecodeError> {
-            let count = reader.u8("number of addresses").unwrap_or(0);
+            let count = reader.u8("number of addresses")?;
             (0..count).map(|_| reader.string("address")).collect()
         };
         Ok(MemberStatus {
@@ -161,7 +160,6 @@ impl Hello {
             codec::put_u64(out, self.to);
             codec::put_bytes(out, self.directory_id.as_bytes());
             codec::put_bytes(out, self.url.as_bytes());
-            // Earlier versions refuse this field, so it is sent only if it is needed.
             if let Some(peer) = &self.peer {
                 codec::put_bytes(out, peer.as_bytes());
             }

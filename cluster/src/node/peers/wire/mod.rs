@@ -14,7 +14,8 @@
 //!
 //! - ⚠ A kind of frame never changes. Every replica understands the kinds up to [`COMMON_KINDS`].
 //! - ⚠ A newer kind goes only to a peer that has said in its [`MemberStatus`] that it understands it.
-//! - A replica that knows no `MemberStatus` closes a connection whose hello has one. The sender then uses the plain hello.
+//! - This version sends a `MemberStatus` in every hello. Version 0.2.0 retries a closed connection with a plain hello, which has
+//!   none, and expects a plain answer. A replica that is starting can get such a hello, so it still answers it.
 
 mod framing;
 mod handshake;
