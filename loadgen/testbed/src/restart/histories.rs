@@ -1,13 +1,13 @@
 //! Tests the decision after all short histories of a data directory, against the truth of
 //! `model.rs`.
 
-use std::collections::{BTreeMap, HashSet};
-use std::hash::{BuildHasher, RandomState};
+use std::collections::hash_map::Entry;
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use telegraft_cluster::raft::NodeId;
 
 use super::decision::{Loss, Plan, Refusal, decide};
-use super::model::{Change, Ids, Stored, World};
+use super::model::{Change, Ids, Stored, World, fingerprint};
 use super::remedy;
 
 #[derive(Clone, Copy, Debug)]
@@ -21,7 +21,10 @@ enum Step {
     LoseAll,
     LoseListing,
     /// Removes everything but the entries that do not count.
-    StartAfresh,
+    StartAfresh {
+        /// Whether the next chat gets the id of the first one.
+        reuses_id: bool,
+    },
     /// Puts the backup into the data directory under another name.
     Misplace,
     /// Puts the backup in the place of this replica's directory.
@@ -35,8 +38,12 @@ fn steps(world: &World) -> Vec<Step> {
         Step::Run(Some(Change::Add)),
         Step::LoseAll,
         Step::LoseListing,
-        Step::StartAfresh,
+        Step::StartAfresh { reuses_id: false },
     ];
+    // Only one size has this step, to keep the other searches short.
+    if world.listing.founders == 3 {
+        steps.push(Step::StartAfresh { reuses_id: true });
+    }
     for &old in &world.listing.listed {
         let changes = [true, false].map(|is_told| Change::Replace { old, is_told });
         steps.extend(changes.map(|change| Step::Run(Some(change))));
@@ -54,11 +61,11 @@ fn steps(world: &World) -> Vec<Step> {
     steps
 }
 
-/// Returns none if the step is not possible.
-fn after(world: &World, step: Step) -> Option<World> {
+/// Returns none if the step is not possible. A run follows the `plan`, which is that of `world`.
+fn after(world: &World, plan: Option<&Plan>, step: Step) -> Option<World> {
     let mut world = world.clone();
     match step {
-        Step::Run(change) => world.run(&plan(&world)?, change)?,
+        Step::Run(change) => world.run(plan?, change)?,
         Step::BackUp(number) => {
             world.backup = Some(Stored {
                 is_users_choice: true,
@@ -69,7 +76,8 @@ fn after(world: &World, step: Step) -> Option<World> {
         Step::Lose(number) => world.directories.retain(|other, _| *other != number),
         Step::LoseAll => world.directories.clear(),
         Step::LoseListing => world.lose_listing(),
-        Step::StartAfresh => {
+        Step::StartAfresh { reuses_id } => {
+            world.reuses_id = reuses_id;
             world.directories.clear();
             world.lose_listing();
             world.other_entries = [".DS_Store", "lost+found"].into();
@@ -89,6 +97,31 @@ fn plan(world: &World) -> Option<Plan> {
 
 fn require(holds: bool, rule: &'static str) -> Result<(), &'static str> {
     holds.then_some(()).ok_or(rule)
+}
+
+/// The results of the checks that have passed, by the fingerprint of their input. Many histories differ only in what
+/// a check does not read, so it runs once for all of them.
+#[derive(Default)]
+struct Passed {
+    crashes: HashSet<u64>,
+    restores: HashSet<u64>,
+    failures: HashSet<u64>,
+    decisions: HashMap<u64, Outcome>,
+    /// The messages that are served after the user has followed an advice.
+    repairs: HashMap<u64, BTreeSet<u64>>,
+}
+
+/// What the order of a start depends on: the voters of each started replica, and how the ends of their logs compare.
+fn election_fingerprint(world: &World, plan: &Plan) -> u64 {
+    let started = world.started(plan);
+    let logs = started.iter().map(|up| {
+        let ranks = started.iter().map(|other| {
+            let by_term = (up.term, up.last).cmp(&(other.term, other.last));
+            (by_term, up.last.cmp(&other.last))
+        });
+        (up.replica, &up.voters, ranks.collect::<Vec<_>>())
+    });
+    fingerprint(&(&plan.started, logs.collect::<Vec<_>>()))
 }
 
 /// Checks which directories a start uses.
@@ -122,7 +155,7 @@ fn is_on_half(replicas: &[&Stored], voters: &Ids, message: u64) -> bool {
 }
 
 /// Lets each replica, and each pair of them, fail at its start, if all have a directory and some have older logs.
-fn check_failures(world: &World, plan: &Plan) -> Result<(), &'static str> {
+fn check_failures(world: &World, plan: &Plan, passed: &mut Passed) -> Result<(), &'static str> {
     let mut voters = world.started(plan);
     voters.retain(|up| up.voters.contains(&up.replica));
     let newest_without = |absent: &Ids| {
@@ -131,6 +164,9 @@ fn check_failures(world: &World, plan: &Plan) -> Result<(), &'static str> {
     };
     let newest = newest_without(&Ids::new());
     if voters.iter().all(|up| Some(up.last) == newest) || !plan.bootstrapped.is_empty() {
+        return Ok(());
+    }
+    if !passed.failures.insert(election_fingerprint(world, plan)) {
         return Ok(());
     }
     let deferred = plan.order.deferred();
@@ -241,8 +277,16 @@ fn must_continue(world: &World) -> bool {
     intact.len() * 2 > last_run.voters.len() && !is_contested && !is_outranked
 }
 
+/// Checks the start after the user has followed an advice, and returns the messages that it serves.
+fn check_repair(repaired: &World) -> Result<BTreeSet<u64>, &'static str> {
+    let plan = plan(repaired).ok_or("the advice leads to a start")?;
+    let served = check_start(repaired, &plan)?;
+    require(served.last > 0, "the advice leads to no empty log")?;
+    Ok(served.messages)
+}
+
 /// Follows each advice of a refusal, and checks that the advice leaves out no messages.
-fn check_refusal(world: &World) -> Result<(), &'static str> {
+fn check_refusal(world: &World, passed: &mut Passed) -> Result<(), &'static str> {
     let recoverable: Vec<NodeId> = world.directories.keys().copied().collect();
     let mut offered = Vec::new();
     for remedy in remedy::find_all(&world.listing, &world.files(), &recoverable) {
@@ -250,10 +294,10 @@ fn check_refusal(world: &World) -> Result<(), &'static str> {
         repaired.follow(&remedy);
         // The user has chosen what to lose.
         repaired.last_run = Default::default();
-        let plan = plan(&repaired).ok_or("the advice leads to a start")?;
-        let served = check_start(&repaired, &plan)?;
-        require(served.last > 0, "the advice leads to no empty log")?;
-        offered.push(served.messages);
+        offered.push(match passed.repairs.entry(repaired.start_fingerprint()) {
+            Entry::Occupied(known) => known.get().clone(),
+            Entry::Vacant(new) => new.insert(check_repair(&repaired)?).clone(),
+        });
     }
     for stored in world.directories.values() {
         let is_offered = offered.iter().any(|all| all.is_superset(&stored.messages));
@@ -282,20 +326,20 @@ fn check_restore(world: &World, backup: &Stored) -> Result<(), &'static str> {
 }
 
 /// Checks the start after a run, if only one of its replicas keeps its latest directory.
-fn check_older_copies(world: &World) -> Result<(), &'static str> {
+fn check_older_copies(world: &World, passed: &mut Passed) -> Result<(), &'static str> {
     for kept in world.last_run.directories.keys() {
         for (copies, may_be_crash) in [(0, false), (1, true)] {
             let mut world = world.clone();
             world.rewind(copies, *kept);
             let Some(plan) = plan(&world) else {
                 require(!may_be_crash, "a crash causes no refusal")?;
-                check_refusal(&world)?;
+                check_refusal(&world, passed)?;
                 continue;
             };
-            check_failures(&world, &plan)?;
+            check_failures(&world, &plan, passed)?;
             let served = world.elect(&plan).map(|leader| leader.messages);
             require(
-                served == Some(world.last_run.messages),
+                served == Some(world.last_run.messages.clone()),
                 "the newest log wins",
             )?;
         }
@@ -315,7 +359,7 @@ fn check_crashed_leaders(world: &World) -> Result<(), &'static str> {
             let plan = plan(&world).ok_or("a crash causes no refusal")?;
             let served = world.elect(&plan).map(|leader| leader.messages);
             require(
-                served == Some(world.last_run.messages),
+                served == Some(world.last_run.messages.clone()),
                 "a crash loses no message",
             )?;
         }
@@ -332,14 +376,29 @@ enum Outcome {
     Refused,
 }
 
-fn check(world: &World, last_step: Step) -> Result<Outcome, &'static str> {
-    if matches!(last_step, Step::Run(_)) {
-        check_crashed_leaders(world)?;
-        check_older_copies(world)?;
-    }
-    if let Some(backup) = &world.backup {
+fn check(world: &World, may_crash: bool, passed: &mut Passed) -> Result<Outcome, &'static str> {
+    if let Some(backup) = &world.backup
+        && passed
+            .restores
+            .insert(fingerprint(&(&world.listing, backup)))
+    {
         check_restore(world, backup)?;
     }
+    let key = world.start_fingerprint();
+    if may_crash && passed.crashes.insert(key) {
+        check_crashed_leaders(world)?;
+        check_older_copies(world, passed)?;
+    }
+    if let Some(outcome) = passed.decisions.get(&key) {
+        return Ok(*outcome);
+    }
+    let outcome = check_decision(world, passed)?;
+    passed.decisions.insert(key, outcome);
+    Ok(outcome)
+}
+
+/// Checks the start, or the refusal, that the directories lead to.
+fn check_decision(world: &World, passed: &mut Passed) -> Result<Outcome, &'static str> {
     if world.new_chat().is_some() {
         let has_traces = ["node-1.log", "node-1.bak"]
             .iter()
@@ -353,7 +412,7 @@ fn check(world: &World, last_step: Step) -> Result<Outcome, &'static str> {
             has_rival || !must_continue(world),
             "an intact majority starts",
         )?;
-        return check_refusal(world).map(|()| Outcome::Refused);
+        return check_refusal(world, passed).map(|()| Outcome::Refused);
     };
     if !plan.awaited.is_empty() {
         // A lost member that no file lists looks like one with another launcher. Nothing is served.
@@ -362,7 +421,7 @@ fn check(world: &World, last_step: Step) -> Result<Outcome, &'static str> {
         return require(is_stuck, "it waits only without a majority").map(|()| Outcome::Refused);
     }
     let served = check_start(world, &plan)?;
-    check_failures(world, &plan)?;
+    check_failures(world, &plan, passed)?;
     if must_continue(world) {
         let is_calm = matches!(plan.loss, None | Some(Loss::Recovered(_)));
         let is_whole = served.messages == world.last_run.messages && is_calm;
@@ -374,25 +433,29 @@ fn check(world: &World, last_step: Step) -> Result<Outcome, &'static str> {
     })
 }
 
-/// Checks each state that up to `length` steps reach, the shortest histories first.
-fn check_histories(first: World, length: usize) {
-    let hasher = RandomState::new();
+/// Checks each state that up to `length` steps reach, the shortest histories first. After a run among the first
+/// `crash_length` steps, it also tries each crash of leaders and each mix of older copies, which takes most of the time.
+fn check_histories(first: World, length: usize, crash_length: usize) {
+    let mut passed = Passed::default();
     let mut seen = HashSet::new();
     let mut outcomes = BTreeMap::<Outcome, usize>::new();
     let mut frontier = vec![(first, Vec::new())];
-    for remaining in (0..length).rev() {
+    for depth in 1..=length {
         for (world, history) in std::mem::take(&mut frontier) {
+            let start = plan(&world);
             for step in steps(&world) {
-                let next = after(&world, step).filter(|next| seen.insert(hasher.hash_one(next)));
+                let next = after(&world, start.as_ref(), step)
+                    .filter(|next| seen.insert(fingerprint(next)));
                 let Some(next) = next else {
                     continue;
                 };
                 let history = [&history[..], &[step]].concat();
-                let outcome = check(&next, step).unwrap_or_else(|rule| {
+                let may_crash = matches!(step, Step::Run(_)) && depth <= crash_length;
+                let outcome = check(&next, may_crash, &mut passed).unwrap_or_else(|rule| {
                     panic!("broken: {rule}\n{history:?}\n{:?}\n{next:?}", plan(&next))
                 });
                 *outcomes.entry(outcome).or_default() += 1;
-                if remaining > 0 {
+                if depth < length {
                     frontier.push((next, history));
                 }
             }
@@ -412,39 +475,42 @@ fn check_histories(first: World, length: usize) {
     }
 }
 
+fn after_all(world: World, steps: &[Step]) -> World {
+    steps.iter().fold(world, |world, step| {
+        after(&world, plan(&world).as_ref(), *step).unwrap()
+    })
+}
+
 fn after_first_run(founders: NodeId) -> World {
-    let empty = after(&World::half_started(founders, 0), Step::StartAfresh).unwrap();
-    after(&empty, Step::Run(None)).unwrap()
+    let steps = [Step::StartAfresh { reuses_id: true }, Step::Run(None)];
+    after_all(World::half_started(founders, 0), &steps)
 }
 
 #[test]
 fn all_histories_of_one_founder_obey_the_rules() {
-    check_histories(after_first_run(1), 5);
+    check_histories(after_first_run(1), 5, 4);
 }
 
 #[test]
 #[ignore = "slow: CI runs it"]
 fn all_histories_of_three_founders_obey_the_rules() {
-    check_histories(after_first_run(3), 4);
-}
-
-#[test]
-#[ignore = "slow: CI runs it"]
-fn all_histories_of_chats_with_the_same_id_obey_the_rules() {
-    let mut world = World::half_started(3, 3);
-    world.reuses_id = true;
-    check_histories(after(&world, Step::Run(None)).unwrap(), 4);
+    check_histories(after_first_run(3), 4, 3);
 }
 
 #[test]
 fn all_histories_of_five_founders_obey_the_rules() {
-    check_histories(after_first_run(5), 3);
+    check_histories(after_first_run(5), 3, 2);
 }
 
 #[test]
 #[ignore = "takes minutes"]
 fn manual_longer_histories_obey_the_rules() {
-    check_histories(after_first_run(1), 6);
+    check_histories(after_first_run(1), 6, 6);
+    check_histories(after_first_run(3), 4, 4);
+    check_histories(after_first_run(5), 3, 3);
+    for created in 1..=3 {
+        check_histories(World::half_started(3, created), 3, 3);
+    }
 }
 
 #[test]
@@ -455,10 +521,8 @@ fn a_backup_that_was_started_is_refused_with_a_choice_for_each_side() {
         Step::StartBackup,
         Step::RestoreAs(3),
     ];
-    let world = steps
-        .into_iter()
-        .try_fold(after_first_run(3), |world, step| after(&world, step));
-    let (world, ids) = (world.unwrap(), [1, 2, 3]);
+    let world = after_all(after_first_run(3), &steps);
+    let ids = [1, 2, 3];
     assert_eq!(
         decide(&world.listing, &world.files()),
         Err(Refusal::Conflict)
@@ -479,6 +543,6 @@ fn a_first_start_that_was_killed_continues_with_all_founders() {
         let plan = plan(&world).unwrap();
         assert_eq!(plan.started, Ids::from([1, 2, 3]));
         assert_eq!(plan.bootstrapped, (created + 1..=3).collect());
-        check_histories(world, 3);
+        check_histories(world, 3, 2);
     }
 }

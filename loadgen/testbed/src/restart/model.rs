@@ -4,6 +4,8 @@
 //! and which ones the last run acknowledged.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::rc::Rc;
 
 use telegraft_cluster::log::Identity;
 use telegraft_cluster::raft::{Configuration, NodeId};
@@ -14,6 +16,13 @@ use super::remedy::Remedy;
 use crate::layout::is_content;
 
 pub(super) type Ids = BTreeSet<NodeId>;
+
+/// Stands for a state, so that a search need not keep the states themselves.
+pub(super) fn fingerprint(state: &impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    state.hash(&mut hasher);
+    hasher.finish()
+}
 
 /// One replica's directory, or a backup of it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -41,7 +50,7 @@ pub(super) struct Stored {
 }
 
 /// What the last run has left behind.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct LastRun {
     /// The directories of the members that ran.
     pub(super) directories: BTreeMap<NodeId, Stored>,
@@ -49,6 +58,14 @@ pub(super) struct LastRun {
     pub(super) copies: [BTreeMap<NodeId, Stored>; 2],
     pub(super) voters: Ids,
     pub(super) messages: BTreeSet<u64>,
+    /// Of the other fields. Many states share one last run, and hashing it for each of them is slow.
+    fingerprint: u64,
+}
+
+impl Hash for LastRun {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.fingerprint.hash(hasher);
+    }
 }
 
 /// A change of members during a run.
@@ -69,10 +86,10 @@ pub(super) struct World {
     pub(super) listing: Listing,
     /// The names of the other entries in the data directory, except `cluster.json`.
     pub(super) other_entries: BTreeSet<&'static str>,
-    /// Whether each new chat gets the same id, as with `telegraft node --bootstrap`.
+    /// Whether the next new chat gets the id of the first one, as with `telegraft node --bootstrap`.
     pub(super) reuses_id: bool,
     pub(super) backup: Option<Stored>,
-    pub(super) last_run: LastRun,
+    pub(super) last_run: Rc<LastRun>,
     /// The source of all ids, indexes and messages.
     clock: u64,
 }
@@ -92,13 +109,36 @@ impl World {
             other_entries: ["node-1.log"].into(),
             reuses_id: false,
             backup: None,
-            last_run: LastRun::default(),
+            last_run: Rc::default(),
             clock: 0,
         };
         for id in 1..=created {
             world.bootstrap(id, 0, "first");
         }
         world
+    }
+
+    /// Equal for states in which a start does the same. The clock only gives new values, and a backup matters to a
+    /// start only if it has forked the log.
+    pub(super) fn start_fingerprint(&self) -> u64 {
+        let World {
+            directories,
+            listing,
+            other_entries,
+            reuses_id,
+            backup,
+            last_run,
+            clock: _,
+        } = self;
+        let is_fork = backup.as_ref().is_some_and(|copy| copy.has_run_elsewhere);
+        fingerprint(&(
+            directories,
+            listing,
+            other_entries,
+            reuses_id,
+            is_fork,
+            last_run,
+        ))
     }
 
     fn tick(&mut self) -> u64 {
@@ -297,12 +337,13 @@ impl World {
         self.replicate(&mut leader, &running);
         let mut directories = self.directories.clone();
         directories.retain(|id, _| running.contains(id));
-        self.last_run = LastRun {
+        self.last_run = Rc::new(LastRun {
+            fingerprint: fingerprint(&(&directories, &copies, &leader.voters, &leader.messages)),
             directories,
             copies,
             voters: leader.voters,
             messages: leader.messages,
-        };
+        });
         Some(())
     }
 
