@@ -323,7 +323,11 @@ async fn replacing_the_leader_is_an_outage_and_not_the_cost_of_a_new_replica() {
     let (_, results) = bench(dir.path(), &suite(CLOSED, replace)).await;
     assert!(outage(&results) >= 100);
     let report = results.text("report.md");
-    assert!(!report.contains("new replica joins"), "{report}");
+    assert!(!report.contains("times its baseline"), "{report}");
+    // Reports leave out a run that a busy machine has made invalid.
+    if results.only().verdict.as_str() == "valid" {
+        assert!(report.contains("also had a write outage"), "{report}");
+    }
 }
 
 #[tokio::test]
