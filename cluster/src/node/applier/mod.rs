@@ -365,7 +365,7 @@ mod tests {
     use crate::raft::Payload;
 
     /// A deposed leader may learn in one wake-up that it no longer leads and that entries of the next
-    /// leader are committed at the indexes of its own. Seen to fail with `superseded-answered-as-ok`.
+    /// leader are committed at the indexes of its own.
     #[test]
     fn a_superseded_write_does_not_get_the_outcome_of_another() {
         let entry = Entry {

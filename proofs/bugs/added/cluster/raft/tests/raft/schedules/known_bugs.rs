@@ -6,7 +6,7 @@ use super::judge::Violation;
 use super::plan::Plan;
 use super::world;
 
-/// How many schedules to try for a bug. One of the first ten has found each so far.
+/// How many schedules to try for a bug. Ten are enough, and the rest is a margin for changes of the schedules.
 const MAX_SCHEDULES: u64 = 200;
 
 /// The known bugs of the core. The others are in its driver, the log, the chat or HTTP.
