@@ -95,7 +95,7 @@ fn sections(text: &str) -> Roff {
                 roff.control("nf", []);
             }
             _ => {
-                roff.text([roman(line.strip_prefix("  ").unwrap_or(line))]);
+                roff.text([roman(line.trim_prefix("  "))]);
             }
         }
     }

@@ -4,6 +4,8 @@
 
 #![allow(missing_docs, clippy::unwrap_used, reason = "a benchmark may panic")]
 
+use std::assert_matches;
+
 use bytes::Bytes;
 use criterion::{Criterion, criterion_group, criterion_main};
 use telegraft_cluster::chat::{Action, Chat, Command, Outcome, Query, SessionKey};
@@ -81,7 +83,7 @@ impl World {
             body: body.clone(),
         };
         let outcome = self.apply(Some(key), send);
-        assert!(matches!(outcome, Outcome::Sent { .. }));
+        assert_matches!(outcome, Outcome::Sent { .. });
     }
 }
 

@@ -89,7 +89,7 @@ fn every_command_has_examples_that_are_valid() {
             .get_before_long_help()
             .or_else(|| command.get_after_long_help())
             .or_else(|| command.get_after_help());
-        let text = text.map(ToString::to_string).unwrap_or_default();
+        let text = text.map_or_default(ToString::to_string);
         let examples = examples(&text);
         let name = command.get_name();
         let calls_command = |words: &Vec<String>| name == "telegraft" || words[1] == name;

@@ -1,5 +1,6 @@
 //! Tests `telegraft bench --baseline-bin`.
 
+use std::assert_matches;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -45,7 +46,7 @@ async fn a_build_slower_than_the_baseline_is_a_regression() {
     let settings = "duration = '500ms'\ntrials = 5\ntransport = 'websocket'";
     let ended = bench(dir, settings, &["--baseline-bin", &faster]).await;
     // On a busy machine the generator may be late. That must not decide this test.
-    assert!(matches!(ended.code, Some(0 | 1)), "{}", ended.stderr);
+    assert_matches!(ended.code, Some(0 | 1), "{}", ended.stderr);
     let runs = dir.join("results/runs.csv");
     let text = fs::read_to_string(&runs).expect("the runs are recorded");
     let text = text.replace("invalid:generator-saturated", "valid");

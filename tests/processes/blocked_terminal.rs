@@ -45,7 +45,7 @@ impl Terminal {
     /// Returns what a file has so far.
     fn read(&self, file: &str) -> String {
         let bytes = fs::read(self.dir.path().join(file)).unwrap_or_default();
-        String::from_utf8_lossy(&bytes).into_owned()
+        String::from_utf8_lossy_owned(bytes)
     }
 
     fn press(&mut self, key: u8) {

@@ -31,7 +31,7 @@ impl Answer {
     /// The name of the problem that the answer reports.
     pub(crate) fn problem(&self) -> &str {
         let kind = self.body["type"].as_str().unwrap_or_default();
-        kind.strip_prefix("urn:telegraft:problem:").unwrap_or(kind)
+        kind.trim_prefix("urn:telegraft:problem:")
     }
 }
 

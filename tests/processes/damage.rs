@@ -1,5 +1,6 @@
 //! Tests replicas whose log files were damaged.
 
+use std::assert_matches;
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -112,7 +113,7 @@ async fn an_unacknowledged_torn_write_can_be_retried() {
         let url = format!("{}{}", cluster.replica(leader).url, chat.messages_path());
         let answer = post(&chat.http, &url, Some(&key), &chat.message(text)).await;
         let answer = answer.expect("it answers");
-        assert!(matches!(answer.status, 503 | 504), "{answer:?}");
+        assert_matches!(answer.status, 503 | 504, "{answer:?}");
         if answer.status == 504 {
             return Some(leader);
         }

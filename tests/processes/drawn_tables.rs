@@ -301,7 +301,7 @@ impl Case {
             arguments.extend(advised.split(' ').map(str::to_owned));
         }
         let output = self.table(dir, &arguments);
-        let warnings = String::from_utf8_lossy(&output.stderr).into_owned();
+        let warnings = String::from_utf8_lossy_owned(output.stderr);
         let table: Value = serde_json::from_slice(&output.stdout).expect(&warnings);
         (table["rows"].as_array().expect("rows").clone(), warnings)
     }

@@ -89,8 +89,8 @@ async fn check(action: &str, end: &str, target: &str) {
 
     let acknowledged = acknowledged_ms(&results);
     let gaps = acknowledged
-        .windows(2)
-        .map(|pair| pair[1] - pair[0].max(from_ms));
+        .array_windows()
+        .map(|[earlier, later]| later - earlier.max(from_ms));
     let longest_gap_ms = gaps.fold(0.0, f64::max);
     if target == "follower" && outage_ms == 0.0 {
         assert!(

@@ -1,5 +1,7 @@
 //! Loads on WebSockets, and the time until a message is seen.
 
+use std::assert_matches;
+
 use telegraft_formats::results::LatencyUs;
 use tempfile::TempDir;
 
@@ -29,7 +31,7 @@ async fn bench(text: &str, options: &str) -> (TempDir, Ended) {
 }
 
 fn results(dir: &TempDir, ended: &Ended) -> Results {
-    assert!(matches!(ended.code, Some(0 | 1)), "{ended:?}");
+    assert_matches!(ended.code, Some(0 | 1), "{ended:?}");
     Results::open(dir.path().join("results"))
 }
 

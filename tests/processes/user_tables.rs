@@ -23,7 +23,7 @@ pub(crate) fn run(dir: TempDir, arguments: &[&str]) -> Reported {
         .args(arguments)
         .output();
     let output = output.expect("the program runs");
-    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    let text = String::from_utf8_lossy_owned([output.stdout, output.stderr].concat());
     let (code, text) = (
         output.status.code(),
         Vec::from_iter(text.split_whitespace()).join(" "),
@@ -50,7 +50,7 @@ impl Reported {
             .args(words)
             .output()
             .expect("the program runs");
-        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+        String::from_utf8_lossy_owned([output.stdout, output.stderr].concat())
     }
 
     pub(crate) fn says(&self, words: &str) {

@@ -126,6 +126,8 @@ async fn connect(server: &Server) -> io::Result<Sender> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::net::TcpListener;
     use tokio::task::yield_now;
@@ -165,6 +167,6 @@ mod tests {
         }
         server.await.unwrap();
         let refused = connections.exchange(&address, Request::default()).await;
-        assert!(matches!(refused, Err(ExchangeError::NotSent(_))));
+        assert_matches!(refused, Err(ExchangeError::NotSent(_)));
     }
 }

@@ -28,7 +28,7 @@ pub struct FsDisk;
 
 impl Disk for FsDisk {
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
-        if path.as_os_str().is_empty() || path.is_dir() {
+        if path.is_empty() || path.is_dir() {
             return Ok(());
         }
         let parent = path.parent().unwrap_or(Path::new(""));
@@ -74,7 +74,7 @@ impl Disk for FsDisk {
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        let path = if path.as_os_str().is_empty() {
+        let path = if path.is_empty() {
             Path::new(".")
         } else {
             path

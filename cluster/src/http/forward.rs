@@ -95,7 +95,7 @@ impl Forwarder {
         let mut request = Request::new(Full::new(body));
         *request.method_mut() = head.method.clone();
         let path = head.uri.path_and_query().cloned();
-        *request.uri_mut() = path.map(hyper::Uri::from).unwrap_or_default();
+        *request.uri_mut() = path.map_or_default(hyper::Uri::from);
         // ⚠ The leader checks the client's own token again. A forwarded request has no extra rights.
         for name in [
             "authorization",

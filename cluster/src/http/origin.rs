@@ -41,11 +41,10 @@ impl FromStr for Origin {
         let uri: Uri = text.parse().map_err(|_| InvalidOrigin)?;
         let (scheme, host) = uri.scheme_str().zip(uri.host()).ok_or(InvalidOrigin)?;
         let port = uri.port_u16();
-        let shown_port = port.map(|port| format!(":{port}")).unwrap_or_default();
+        let shown_port = port.map_or_default(|port| format!(":{port}"));
         // Comparing the text with this rebuilt origin refuses a user name, a path, a query and a port that is too high.
         let plain = format!("{scheme}://{host}{shown_port}");
-        if text.strip_suffix('/').unwrap_or(&text) != plain || host.is_empty() || host.contains('*')
-        {
+        if text.trim_suffix('/') != plain || host.is_empty() || host.contains('*') {
             return Err(InvalidOrigin);
         }
         Ok(Origin {
@@ -141,7 +140,7 @@ fn origin_to_allow(host_and_port: &str) -> Option<Origin> {
 
 /// Whether `host` is `localhost` or a name below it. Nobody can register these names (RFC 6761, section 6.3).
 fn is_localhost(host: &str) -> bool {
-    let mut labels = host.strip_suffix('.').unwrap_or(host).rsplit('.');
+    let mut labels = host.trim_suffix('.').rsplit('.');
     labels
         .next()
         .is_some_and(|last| last.eq_ignore_ascii_case("localhost"))

@@ -554,6 +554,7 @@ fn repair_tail(
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::sync::Arc;
 
     use super::super::{Log, LogOptions};
@@ -633,7 +634,7 @@ mod tests {
         assert_eq!(reader.read(102, 102, 0).unwrap(), [entry(102, 5)]);
         for beyond in [100, 103] {
             let error = reader.read(beyond, 200, 0).unwrap_err();
-            assert!(matches!(error, LogError::NotThere(index) if index == beyond));
+            assert_matches!(error, LogError::NotThere(index) if index == beyond);
         }
     }
 }

@@ -110,7 +110,7 @@ pub enum NodeError {
     #[error(
         "data directory {directory} belongs to cluster {cluster_id} with the members {members}, and --peers names none of \
          them. If the directory is the right one and all replicas have moved, add --cluster-id {cluster_id}{}",
-        advice.map(|advice| format!(". {advice}")).unwrap_or_default()
+        advice.map_or_default(|advice| format!(". {advice}"))
     )]
     OtherPeers {
         /// The data directory.
@@ -180,6 +180,5 @@ pub enum OptionsError {
 }
 
 fn peer_address_clause(peer: Option<&str>) -> String {
-    peer.map(|peer| format!(", and the peer address {peer} does too"))
-        .unwrap_or_default()
+    peer.map_or_default(|peer| format!(", and the peer address {peer} does too"))
 }

@@ -220,6 +220,7 @@ async fn run_once(
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::future::ready;
 
     use super::*;
@@ -255,12 +256,9 @@ mod tests {
             run(env, settings.clone(), options, Box::pin(ready(())))
         };
         let refused = run_briefly(false).await;
-        assert!(
-            matches!(
-                refused,
-                Err(NodeError::Options(OptionsError::NotInPeers(2)))
-            ),
-            "{refused:?}"
+        assert_matches!(
+            refused,
+            Err(NodeError::Options(OptionsError::NotInPeers(2)))
         );
 
         run_briefly(true).await.unwrap();

@@ -109,8 +109,7 @@ impl CertFiles {
     /// # Errors
     /// As for [`generate`](Self::generate).
     pub fn generate_for_days(hosts: &[String], days: u16) -> Result<Self, CertsError> {
-        let is_valid =
-            |host: &&String| ServerName::try_from(host.strip_prefix("*.").unwrap_or(host)).is_ok();
+        let is_valid = |host: &&String| ServerName::try_from(host.trim_prefix("*.")).is_ok();
         if let Some(host) = hosts.iter().find(|host| !is_valid(host)) {
             return Err(CertsError::Host(host.clone()));
         }

@@ -1,5 +1,7 @@
 //! The binary form of commands, and the digest of the chat.
 
+use std::assert_matches;
+
 use bytes::Bytes;
 use proptest::prelude::*;
 use telegraft_cluster::chat::{
@@ -174,10 +176,7 @@ fn a_command_of_another_version_is_refused_and_changes_nothing() {
         assert!(error.contains(why), "{error}");
         assert_eq!((chat.applied(), chat.kept_messages()), (before, 5));
         entry.payload = Payload::Command(understood.encode());
-        assert!(matches!(
-            chat.apply(&entry),
-            Ok(Some(Outcome::Sent { seq: 6, .. }))
-        ));
+        assert_matches!(chat.apply(&entry), Ok(Some(Outcome::Sent { seq: 6, .. })));
     }
 }
 
@@ -189,7 +188,7 @@ fn digests_are_known_from_index_0_on_and_forgotten_beyond_the_window() {
     assert_eq!(chat.digest_at(1), DigestAt::NotYet);
     let window = DIGEST_WINDOW as u64;
     for index in 1..=window {
-        assert!(matches!(chat.digest_at(0), DigestAt::Known(_)));
+        assert_matches!(chat.digest_at(0), DigestAt::Known(_));
         let entry = Entry {
             index,
             term: 1,
@@ -198,7 +197,7 @@ fn digests_are_known_from_index_0_on_and_forgotten_beyond_the_window() {
         chat.apply(&entry).unwrap();
     }
     assert_eq!(chat.digest_at(0), DigestAt::Forgotten { oldest: 1 });
-    assert!(matches!(chat.digest_at(1), DigestAt::Known(_)));
+    assert_matches!(chat.digest_at(1), DigestAt::Known(_));
     assert_eq!(chat.digest_at(window), DigestAt::Known(chat.applied().1));
 }
 

@@ -1,5 +1,6 @@
 //! A follower forwards writes to the leader, once.
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -62,7 +63,7 @@ async fn forwarded_writes_and_their_answers_are_unchanged() {
         .await;
     assert_eq!(client.receive().await.status, 201);
     let (action, ..) = leader.take_writes().pop().expect("one write");
-    assert!(matches!(action, Action::SendMessage { body, .. } if body == "é".repeat(16_000)));
+    assert_matches!(action, Action::SendMessage { body, .. } if body == "é".repeat(16_000));
 
     leader.writes(Ok(Outcome::Joined));
     client

@@ -369,7 +369,7 @@ fn the_page_has_the_limits_of_the_server() {
         ("connections of a replica", grouped(max_connections)),
     ] {
         let row = rows.iter().find(|row| row[0] == what);
-        let documented = row.map(|row| row[1].replace(" s", "s")).unwrap_or_default();
+        let documented = row.map_or_default(|row| row[1].replace(" s", "s"));
         assert!(
             documented.starts_with(&limit),
             "{what}: {documented:?} is {limit}"

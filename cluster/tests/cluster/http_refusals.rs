@@ -1,5 +1,7 @@
 //! Bad requests, and the problem documents that refuse them.
 
+use std::assert_matches;
+
 use serde_json::json;
 use telegraft_cluster::chat::Action;
 use telegraft_cluster::http::{MAX_BODY_BYTES, MAX_MESSAGE_BYTES};
@@ -392,9 +394,7 @@ async fn lengths_are_accepted_up_to_their_limits() {
         client.send(post(path, "", &message(text, most))).await;
         assert_eq!(client.receive().await.status, 201, "{text}");
         let (action, ..) = backend.take_writes().remove(0);
-        assert!(
-            matches!(action, Action::SendMessage { body, .. } if body.len() == MAX_MESSAGE_BYTES)
-        );
+        assert_matches!(action, Action::SendMessage { body, .. } if body.len() == MAX_MESSAGE_BYTES);
         client.send(post(path, "", &message(text, most + 1))).await;
         let reply = client.receive().await;
         let bytes = format!("{} bytes", MAX_MESSAGE_BYTES + bytes);

@@ -1,5 +1,6 @@
 //! Logs that have dropped their oldest entries: bit by bit, or all at once for a checkpoint.
 
+use std::assert_matches;
 use std::sync::Arc;
 
 use rand::rngs::StdRng;
@@ -50,7 +51,7 @@ impl Expected {
         }
         if self.base > 0 {
             let dropped = reader.read(self.base, last, 0);
-            assert!(matches!(dropped, Err(LogError::NotThere(_))), "{dropped:?}");
+            assert_matches!(dropped, Err(LogError::NotThere(_)));
         }
         let Some(restored) = restored else {
             return;

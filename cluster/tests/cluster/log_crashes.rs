@@ -1,5 +1,6 @@
 //! Power cuts and killed processes at every operation of a random log.
 
+use std::assert_matches;
 use std::sync::Arc;
 
 use telegraft_cluster::log::{LogError, LogOptions};
@@ -200,7 +201,7 @@ fn a_torn_batch_is_removed_and_reported() {
         // The write succeeds, and its sync fails.
         disk.cut_power_after(1);
         let error = log.append(author.appends()).unwrap_err();
-        assert!(matches!(error, LogError::Io { .. }), "{error}");
+        assert_matches!(error, LogError::Io { .. });
         disk.crash(seed);
         let (log, recovered) = open(&disk, &options).unwrap();
         let found = Model::found(&recovered.restored, &log.reader());

@@ -1,6 +1,7 @@
 //! Flips bits in every byte of a small log and of the small files next to it. The log either reports the corruption
 //! or is not affected, and it never returns flipped bytes.
 
+use std::assert_matches;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -257,7 +258,7 @@ fn a_bad_batch_before_a_torn_one_is_corruption() {
         match open(&disk, &options) {
             Err(error) => {
                 torn += 1;
-                assert!(matches!(error, LogError::Corrupt { .. }), "{error}");
+                assert_matches!(error, LogError::Corrupt { .. });
             }
             Ok(_) => assert_eq!(magic, [0; 4], "{:?} was lost", before.last()),
         }

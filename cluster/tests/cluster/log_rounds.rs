@@ -1,5 +1,6 @@
 //! The log returns what was written to it, also after a restart.
 
+use std::assert_matches;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -213,7 +214,7 @@ fn a_read_returns_at_least_one_entry_and_stops_at_its_limit() {
 fn opening_needs_a_log_or_bootstrap() {
     let disk: Arc<dyn Disk> = Arc::new(SimDisk::new());
     let error = Log::open(disk, dir(), None, options(4096)).unwrap_err();
-    assert!(matches!(error, LogError::Missing(_)));
+    assert_matches!(error, LogError::Missing(_));
     assert!(error.to_string().contains("--bootstrap"), "{error}");
 }
 
@@ -229,7 +230,7 @@ fn a_failed_sync_poisons_the_log_for_good() {
     assert!(error.to_string().contains(&path), "{error}");
     for appends in [vec![], author.appends()] {
         let error = log.append(appends).unwrap_err();
-        assert!(matches!(error, LogError::Poisoned(_)), "{error}");
+        assert_matches!(error, LogError::Poisoned(_));
     }
 }
 

@@ -1,5 +1,6 @@
 //! The log on a full disk. It waits for space and does not fail.
 
+use std::assert_matches;
 use std::sync::Arc;
 
 use telegraft_cluster::log::{Log, LogError, LogOptions};
@@ -125,7 +126,7 @@ fn waiting_entries_are_superseded_in_order() {
     // The log no longer returns entries that a waiting one will supersede.
     let served = |log: &Log| {
         let stale = log.reader().read(batch - 1, batch - 1, 0).unwrap_err();
-        assert!(matches!(stale, LogError::NotThere(_)));
+        assert_matches!(stale, LogError::NotThere(_));
         log.reader().read(batch - 2, batch - 2, 0).unwrap();
     };
     served(&log);

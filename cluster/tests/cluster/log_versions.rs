@@ -1,5 +1,6 @@
 //! A data directory of a later version is refused with an error that says so, and is not changed.
 
+use std::assert_matches;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -91,10 +92,10 @@ fn a_superseded_entry_of_a_later_version_is_ignored() {
 
     let disk = written(&[(1, 1, OLD), (2, 1, LATER), (3, 1, OLD), (3, 2, OLD)]);
     let error = open(&disk, &old_version()).unwrap_err();
-    assert!(matches!(error, LogError::Later { .. }), "{error}");
+    assert_matches!(error, LogError::Later { .. });
     let disk = written(&[(1, 1, OLD), (2, 1, LATER), (2, 2, LATER)]);
     let error = open(&disk, &old_version()).unwrap_err();
-    assert!(matches!(error, LogError::Later { .. }), "{error}");
+    assert_matches!(error, LogError::Later { .. });
 }
 
 #[test]
@@ -110,7 +111,7 @@ fn an_entry_of_a_later_version_never_gets_into_the_log() {
     let text = error.to_string();
     assert!(text.contains("entry 3 (command version 2"), "{text}");
     let error = log.append(vec![append(2, OLD)]).unwrap_err();
-    assert!(matches!(error, LogError::Poisoned(_)), "{error}");
+    assert_matches!(error, LogError::Poisoned(_));
     drop(log);
     let (_, recovered) = open(&disk, &old_version()).unwrap();
     assert_eq!(recovered.restored.last_index, 1);

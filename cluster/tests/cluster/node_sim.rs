@@ -15,6 +15,7 @@ mod timeouts;
 mod transfer;
 mod trickle;
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -315,7 +316,7 @@ async fn run_with(seed: u64, mailbox: Mailbox, faults: LinkFaults) -> String {
         let outcome = cluster.write(send(&body), Some(key)).await;
         let again = cluster.write(send(&body), Some(key)).await;
         assert_eq!(outcome, again, "a retry gets the first answer");
-        assert!(matches!(outcome, Outcome::Sent { seq, .. } if seq == sequence));
+        assert_matches!(outcome, Outcome::Sent { seq, .. } if seq == sequence);
         acknowledged.push(Bytes::from(body));
         let leader = cluster.leader().await;
         let seen = cluster.bodies(leader, Consistency::Linearizable, 0).await;
@@ -340,7 +341,7 @@ async fn run_with(seed: u64, mailbox: Mailbox, faults: LinkFaults) -> String {
         }
         digests
     };
-    assert!(digests.windows(2).all(|pair| pair[0] == pair[1]));
+    assert!(digests.array_windows().all(|[one, next]| one == next));
     cluster.network.trace()
 }
 
@@ -524,7 +525,10 @@ fn a_replica_that_lacks_dropped_entries_gets_a_checkpoint() {
             assert!(bodies == due, "replica {id} shows other messages");
             shown.push(bodies.len());
         }
-        assert!(shown.windows(2).all(|pair| pair[0] == pair[1]), "{shown:?}");
+        assert!(
+            shown.array_windows().all(|[one, next]| one == next),
+            "{shown:?}"
+        );
         // The message is gone, and its session still knows it.
         let again = cluster.write(send("message 1"), Some(key(1))).await;
         assert_eq!(again, first);

@@ -246,6 +246,8 @@ impl Timing {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn timing(timeout: &str, heartbeat_ms: Option<u64>) -> Result<Timing, TimingError> {
@@ -277,7 +279,7 @@ mod tests {
     fn only_impossible_values_are_refused() {
         for text in ["", "150", "-1s", "1s-", "1s-2s-3s", "nans", "1e30s", "1x"] {
             let refused = timing(text, None);
-            assert!(matches!(refused, Err(TimingError::NoDuration(_))), "{text}");
+            assert_matches!(refused, Err(TimingError::NoDuration(_)), "{text}");
         }
         let error = |timeout, heartbeat| timing(timeout, heartbeat).unwrap_err().to_string();
         assert!(error("2s-1s", None).ends_with("write 1s-2s"));

@@ -1,6 +1,7 @@
 //! Tests the check with unusual histories (cut off, out of order, hostile, large), and its figures,
 //! timeline and interruption.
 
+use std::assert_matches;
 use std::io::Read as _;
 use std::sync::Mutex;
 use std::sync::atomic::AtomicBool;
@@ -383,19 +384,13 @@ fn a_check_can_be_stopped() {
         ..CheckOptions::default()
     };
     let stopped = check_bytes(history.as_bytes(), &options);
-    assert!(
-        matches!(stopped, Err(HistoryError::Interrupted)),
-        "{stopped:?}"
-    );
+    assert_matches!(stopped, Err(HistoryError::Interrupted));
 }
 
 #[test]
 fn a_missing_file_is_an_error() {
     let missing = check_file("no/such/file.jsonl".as_ref(), &CheckOptions::default());
-    assert!(
-        matches!(missing, Err(HistoryError::Read { .. })),
-        "{missing:?}"
-    );
+    assert_matches!(missing, Err(HistoryError::Read { .. }));
 }
 
 /// A check that searched all messages for each read would take minutes.

@@ -4,6 +4,8 @@
 //! A body is `5f3a9c21-17-204-128-` (the run's nonce, the client, the client's number for the
 //! message, the size in bytes), padded with letters to that size. JSON escapes none of it.
 
+use std::fmt::NumBuffer;
+
 use bytes::BufMut;
 
 /// The text that pads a body to its size.
@@ -42,7 +44,7 @@ pub fn write(out: &mut Vec<u8>, nonce: &str, id: MessageId, bytes: usize) {
 #[inline]
 pub(crate) fn put_field(out: &mut impl BufMut, text: &str, number: u64) {
     out.put_slice(text.as_bytes());
-    out.put_slice(itoa::Buffer::new().format(number).as_bytes());
+    out.put_slice(number.format_into(&mut NumBuffer::new()).as_bytes());
 }
 
 /// Returns which message of the run `nonce` a body claims to be, and the size that it claims.

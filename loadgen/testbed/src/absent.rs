@@ -33,9 +33,7 @@ impl LocalCluster {
     pub(super) fn met_by(&self, id: NodeId) -> Vec<NodeId> {
         let directory = layout::replica_dir(&self.options.data_dir, id);
         let known = KnownPeers::load(Arc::new(FsDisk), &directory);
-        known.map_or(Vec::new(), |known| {
-            known.directories().keys().copied().collect()
-        })
+        known.map_or_default(|known| known.directories().keys().copied().collect())
     }
 
     /// Fails if replicas have ended, and the start cannot succeed without them.

@@ -336,7 +336,7 @@ impl LocalCluster {
         let mut members = self.members.iter();
         let member = members.find(|member| member.replica.id == id);
         let process = member.and_then(|member| member.process.as_ref());
-        process.map(Process::last_log_lines).unwrap_or_default()
+        process.map_or_default(Process::last_log_lines)
     }
 
     /// The processor time of each replica since its last start, in seconds, by the id of its first process.

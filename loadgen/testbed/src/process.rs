@@ -162,7 +162,7 @@ impl Process {
             file.seek(SeekFrom::Start(from))?;
             let mut text = Vec::new();
             file.take(SEARCHED_BYTES).read_to_end(&mut text)?;
-            Ok(String::from_utf8_lossy(&text).into_owned())
+            Ok(String::from_utf8_lossy_owned(text))
         };
         match read() {
             Ok(text) => excerpt(&text),

@@ -64,7 +64,7 @@ fn files(root: &Path) -> Result<Vec<PathBuf>, Error> {
         for entry in fs::read_dir(&path).map_err(Error::io(&path))? {
             let entry = entry.map_err(Error::io(&path))?;
             let name = entry.file_name();
-            let is_top = directory.as_os_str().is_empty();
+            let is_top = directory.is_empty();
             if is_top && LEFT_OUT.iter().any(|left_out| name == *left_out) {
                 continue;
             }

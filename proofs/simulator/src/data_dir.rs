@@ -37,9 +37,7 @@ pub(crate) fn waits_for_refill(disk: &SimDisk) -> bool {
 /// Returns the peers whose directories a node has recorded.
 pub(crate) fn known_peers(disk: &SimDisk) -> Vec<NodeId> {
     let known = KnownPeers::load(Arc::new(disk.fork()), Path::new(DATA_DIR));
-    known.map_or(Vec::new(), |known| {
-        known.directories().keys().copied().collect()
-    })
+    known.map_or_default(|known| known.directories().keys().copied().collect())
 }
 
 /// The options for a copy of a log. They do not affect where the log begins.

@@ -137,7 +137,7 @@ impl Replica {
 
     fn whole_log(&self) -> String {
         let bytes = fs::read(self.log_path()).unwrap_or_default();
-        String::from_utf8_lossy(&bytes).into_owned()
+        String::from_utf8_lossy_owned(bytes)
     }
 
     /// What the replica has written to its standard error since its last start.

@@ -212,6 +212,7 @@ fn message(reference: MessageRef, command: Bytes) -> Result<ChatMessage, Refusal
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::path::Path;
     use std::sync::Arc;
 
@@ -272,8 +273,8 @@ mod tests {
             let page = bodies.page(vec![reference], None, |_| applied_term);
             page.unwrap().read()
         };
-        assert!(matches!(read(1), Ok(Answer::Messages(page)) if page[0].body[0] == b'x'));
-        assert!(matches!(read(2), Err(Refusal::Storage(_))));
+        assert_matches!(read(1), Ok(Answer::Messages(page)) if page[0].body[0] == b'x');
+        assert_matches!(read(2), Err(Refusal::Storage(_)));
     }
 
     #[test]
@@ -289,7 +290,7 @@ mod tests {
             index,
         });
         let page = bodies.page(references.collect(), None, |_| 1).unwrap();
-        assert!(matches!(page, ReadAnswer::Page(_)));
+        assert_matches!(page, ReadAnswer::Page(_));
         let Ok(Answer::Messages(messages)) = page.read() else {
             panic!("no messages");
         };

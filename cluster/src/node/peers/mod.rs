@@ -83,10 +83,7 @@ impl Peers {
     /// The state of the connection to a peer.
     pub(crate) fn link_state(&self, peer: NodeId) -> LinkState {
         let outboxes = self.outboxes.borrow();
-        outboxes
-            .get(&peer)
-            .map(Outbox::link_state)
-            .unwrap_or_default()
+        outboxes.get(&peer).map_or_default(Outbox::link_state)
     }
 
     /// Whether the options give this address for a replica.

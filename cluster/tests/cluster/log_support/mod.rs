@@ -2,6 +2,7 @@
 
 #![allow(dead_code, reason = "each test file uses its part")]
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -181,12 +182,9 @@ impl Model {
             let entries = reader.read(index, index, 0).unwrap();
             assert_eq!(entries, self.entries[at(index)..=at(index)]);
         }
-        assert!(matches!(
-            reader.read(0, last, 1),
-            Err(LogError::NotThere(0))
-        ));
+        assert_matches!(reader.read(0, last, 1), Err(LogError::NotThere(0)));
         let beyond = reader.read(last + 1, last + 9, 1);
-        assert!(matches!(beyond, Err(LogError::NotThere(index)) if index == last + 1));
+        assert_matches!(beyond, Err(LogError::NotThere(index)) if index == last + 1);
     }
 }
 

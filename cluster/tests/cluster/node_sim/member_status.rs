@@ -94,10 +94,7 @@ fn a_voter_of_another_cluster_with_the_same_id_stops_nobody() {
         }
         let leader = &cluster.nodes[&cluster.leader().await].0;
         let promoted = leader.change_members(put(4, true), DEADLINE).await;
-        assert!(
-            matches!(promoted, Err(ChangeRefused::WrongPeer { .. })),
-            "{promoted:?}"
-        );
+        assert_matches!(promoted, Err(ChangeRefused::WrongPeer { .. }));
     });
 }
 

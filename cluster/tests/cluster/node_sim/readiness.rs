@@ -1,5 +1,7 @@
 //! A replica is ready, and keeps its subscribers, only while its reads work.
 
+use std::assert_matches;
+
 use telegraft_cluster::http::{Delivery, Listen, ListenError};
 use tokio::time::{Instant, sleep};
 
@@ -67,7 +69,7 @@ fn a_follower_that_stores_nothing_sends_its_subscribers_away_until_it_has_caught
         }
         let node = |id| cluster.nodes[&id].0.clone();
         let (ended, quiet) = tokio::join!(listen(node(stuck), 40), listen(node(well), 40));
-        assert!(matches!(ended, Err(ListenError::Behind(_))), "{ended:?}");
+        assert_matches!(ended, Err(ListenError::Behind(_)));
         assert!(quiet.is_ok(), "{quiet:?}");
         assert!(node(stuck).ready().is_err() && node(well).ready().is_ok());
         cluster.disks[&stuck].set_capacity(None);

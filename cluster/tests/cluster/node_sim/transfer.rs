@@ -1,5 +1,6 @@
 //! Transfers of leadership to a follower that must first catch up.
 
+use std::assert_matches;
 use std::num::NonZeroUsize;
 
 use tokio::time::{Instant, sleep};
@@ -52,10 +53,7 @@ fn a_transfer_waits_for_a_target_that_catches_up() {
 fn a_transfer_fails_after_three_seconds_despite_progress() {
     simulate(async {
         let (outcome, took) = transfer_under_load(4500, None).await;
-        assert!(
-            matches!(outcome, Err(ChangeRefused::TransferTimedOut(_))),
-            "{outcome:?}"
-        );
+        assert_matches!(outcome, Err(ChangeRefused::TransferTimedOut(_)));
         assert!((3000 * MS..3300 * MS).contains(&took), "{took:?}");
     });
 }
@@ -64,10 +62,7 @@ fn a_transfer_fails_after_three_seconds_despite_progress() {
 fn a_transfer_fails_one_election_timeout_after_its_target_dies() {
     simulate(async {
         let (outcome, took) = transfer_under_load(2000, Some(500 * MS)).await;
-        assert!(
-            matches!(outcome, Err(ChangeRefused::TransferTimedOut(_))),
-            "{outcome:?}"
-        );
+        assert_matches!(outcome, Err(ChangeRefused::TransferTimedOut(_)));
         assert!(took < (500 + 650) * MS, "{took:?}");
     });
 }

@@ -137,7 +137,10 @@ fn a_reordered_frame_is_overtaken_by_a_few_frames_for_a_limited_time() {
             (0..500).collect::<Vec<_>>(),
             "each frame arrives once"
         );
-        let overtaken = frames.windows(2).filter(|pair| pair[0] > pair[1]).count();
+        let overtaken = frames
+            .array_windows()
+            .filter(|[one, next]| one > next)
+            .count();
         assert!((50..250).contains(&overtaken), "{overtaken}");
         for (place, number) in frames.iter().enumerate() {
             assert!(place.abs_diff(*number as usize) <= 20, "{number}");

@@ -396,6 +396,8 @@ impl fmt::Display for Cause {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     /// Returns a quiet run of 400 ops/s with a service time of 200 ms.
@@ -524,7 +526,7 @@ mod tests {
         );
         assert_eq!(why_late(&paused), Some(Cause::Pause(3.0)));
         let idle = why_late(&line(|_| {}, &[])).unwrap();
-        assert!(matches!(idle, Cause::Stall(_)), "{idle:?}");
+        assert_matches!(idle, Cause::Stall(_));
         assert!(!idle.advice(ArrivalModel::Open).contains("--rate"));
     }
 

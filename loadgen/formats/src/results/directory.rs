@@ -385,7 +385,7 @@ fn hlog_name(run_id: &str, suffix: &str) -> Result<String, ResultsError> {
 }
 
 pub(super) fn sync_directory(path: &Path) -> Result<(), ResultsError> {
-    let path = if path.as_os_str().is_empty() {
+    let path = if path.is_empty() {
         Path::new(".")
     } else {
         path

@@ -104,7 +104,7 @@ fn rows_that_have_lost_a_decimal_point_are_refused() {
 
 #[test]
 fn rows_that_have_only_lost_their_zeros_are_read() {
-    let drop_trailing_zero = |cell: &str| cell.strip_suffix(".0").unwrap_or(cell).to_owned();
+    let drop_trailing_zero = |cell: &str| cell.trim_suffix(".0").to_owned();
     for_each_file(drop_trailing_zero, |rows| rows.refused == 0);
 }
 

@@ -3,6 +3,7 @@
 //! The threads of the load pass batches to a writer thread. ⚠ They never wait for the writer. If
 //! its queue is full, a batch is lost, and the file keeps its `.partial` suffix.
 
+use std::fmt::NumBuffer;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -157,13 +158,14 @@ impl Sample {
     fn append_row(&self, text: &mut String, from: Instant, first_replica: usize) {
         let Times { due, taken, done } = self.times;
         let us = |time: Duration| time.as_micros() as i64;
-        let mut digits = itoa::Buffer::new();
+        let mut digits = NumBuffer::new();
         // Subtracting instants saturates, so one of the differences is zero. An operation that
         // waited from the warm-up into the window gets a negative time.
-        text.push_str(digits.format(us(due - from) - us(from - due)));
+        let due_us = us(due - from) - us(from - due);
+        text.push_str(due_us.format_into(&mut digits));
         text.extend([",", self.kind.name(), ","]);
         if let Some(endpoint) = self.endpoint {
-            text.push_str(digits.format(first_replica + endpoint));
+            text.push_str((first_replica + endpoint).format_into(&mut NumBuffer::new()));
         }
         text.push_str(match self.outcome {
             Some(Ending::Ok) => ",ok",
@@ -174,7 +176,7 @@ impl Sample {
         for since in [due, taken] {
             text.push(',');
             if self.outcome.is_some() {
-                text.push_str(digits.format(us(done - since)));
+                text.push_str(us(done - since).format_into(&mut digits));
             }
         }
         text.push('\n');

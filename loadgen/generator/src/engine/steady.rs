@@ -155,8 +155,8 @@ fn check_durations(response: Duration, warmup: Duration, duration: Duration) -> 
 pub fn drift(values: &[f64], length: Duration) -> Option<Change> {
     let count = values.len();
     let squared_differences: Vec<f64> = values
-        .windows(2)
-        .map(|pair| (pair[1] - pair[0]).powi(2))
+        .array_windows()
+        .map(|[earlier, later]| (later - earlier).powi(2))
         .collect();
     let variance_of_difference = mean(&squared_differences);
     let min_effect = MIN_EFFECT.max(TOLERATED_PAUSE.div_duration_f64(length));

@@ -246,9 +246,9 @@ fn online_users_poll_at_the_same_interval_but_different_times() {
         assert_eq!(times.len(), 12, "user {user}: {times:?}");
         assert!(u128::from(times[0]) < every.as_nanos());
         let is_one_interval_apart =
-            |pair: &[u64]| u128::from(pair[1] - pair[0]) == every.as_nanos();
+            |[earlier, later]: &[u64; 2]| u128::from(later - earlier) == every.as_nanos();
         assert!(
-            times.windows(2).all(is_one_interval_apart),
+            times.array_windows().all(is_one_interval_apart),
             "user {user}: {times:?}"
         );
         phases.push(times[0]);

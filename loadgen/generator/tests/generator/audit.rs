@@ -1,5 +1,6 @@
 //! Tests the audit against scripted replicas over HTTP.
 
+use std::assert_matches;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -251,13 +252,13 @@ async fn a_late_write_with_an_unknown_outcome_is_no_finding() {
 #[tokio::test]
 async fn a_missing_digest_does_not_hide_a_lost_write() {
     let (verdict, _) = audit_with(|replica| replica.digest = "").await;
-    assert!(matches!(verdict, Verdict::Impossible(_)), "{verdict:?}");
+    assert_matches!(verdict, Verdict::Impossible(_));
     let (verdict, _) = audit_with(|replica| {
         replica.digest = "";
         replica.messages.pop();
     })
     .await;
-    assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
+    assert_matches!(verdict, Verdict::Violated(_));
 }
 
 #[tokio::test]
@@ -302,7 +303,7 @@ async fn writes_after_the_load_are_the_reason_only_if_all_replicas_apply_them() 
         let verdict = audit(driver, expected(), &urls, 1, Duration::from_secs(4))
             .await
             .0;
-        assert!(matches!(verdict, Verdict::Impossible(_)), "{verdict:?}");
+        assert_matches!(verdict, Verdict::Impossible(_));
         let row = RunRow {
             audit: verdict.result(),
             ..RunRow::default()
@@ -437,10 +438,7 @@ async fn an_election_at_any_page_changes_no_verdict() {
             };
             let verdict =
                 audit_user_system(reads, election_at(nth, status), lose_last_message).await;
-            assert!(
-                matches!(verdict, Verdict::Violated(_)),
-                "page {nth}: {verdict:?}"
-            );
+            assert_matches!(verdict, Verdict::Violated(_), "page {nth}: {verdict:?}");
         }
     }
 }
@@ -452,7 +450,7 @@ async fn a_correct_new_leader_does_not_erase_a_loss_at_the_old_one() {
     for (reads, nth) in [(Reads::LeaderOnly, 5), (Reads::Local, 1), (Reads::Local, 2)] {
         let verdict =
             audit_user_system(reads, election_at(nth, Some(503)), lose_last_message).await;
-        assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
+        assert_matches!(verdict, Verdict::Violated(_));
     }
 }
 
@@ -460,9 +458,9 @@ async fn a_correct_new_leader_does_not_erase_a_loss_at_the_old_one() {
 async fn a_read_that_fails_permanently_keeps_the_earlier_findings() {
     let duplicate = |system: &mut UserSystem| system.replicas[0].messages[1] = 0;
     let verdict = audit_user_system(Reads::LeaderOnly, election_at(2, Some(400)), duplicate).await;
-    assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
+    assert_matches!(verdict, Verdict::Violated(_));
     let verdict = audit_user_system(Reads::LeaderOnly, election_at(2, Some(400)), |_| {}).await;
-    assert!(matches!(verdict, Verdict::Impossible(_)), "{verdict:?}");
+    assert_matches!(verdict, Verdict::Impossible(_));
 }
 
 #[tokio::test]
@@ -481,7 +479,7 @@ async fn retries_are_bounded() {
         }
     };
     let verdict = audit_user_system(Reads::LeaderOnly, refuse, |_| {}).await;
-    assert!(matches!(verdict, Verdict::Impossible(_)), "{verdict:?}");
+    assert_matches!(verdict, Verdict::Impossible(_));
 }
 
 #[tokio::test]
@@ -502,5 +500,5 @@ async fn a_log_that_ends_before_an_acknowledged_write_is_a_violation() {
         system.replicas[0].index -= 1;
     };
     let verdict = audit_user_system(Reads::LeaderOnly, |_| None, truncate).await;
-    assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
+    assert_matches!(verdict, Verdict::Violated(_));
 }

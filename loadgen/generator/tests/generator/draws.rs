@@ -241,9 +241,9 @@ fn recency_prefers_recent_rooms_but_uses_all_equally_in_the_long_run() {
 
     let mut uses = vec![0_usize; n];
     let mut repeats = 0;
-    for pair in rooms.windows(2) {
-        uses[pair[0]] += 1;
-        repeats += usize::from(pair[0] == pair[1]);
+    for &[room, next] in rooms.array_windows() {
+        uses[room] += 1;
+        repeats += usize::from(room == next);
     }
     // The last room is at the front. Rank 0 has a share of 1 / H(50) = 0.222 of the draws.
     let share = repeats as f64 / DRAWS as f64;

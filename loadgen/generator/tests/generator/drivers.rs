@@ -1,6 +1,7 @@
 //! Tests the engine and the audit with a custom driver: an in-memory system whose sequence numbers
 //! have gaps.
 
+use std::assert_matches;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -274,7 +275,7 @@ async fn a_driver_that_loses_duplicates_or_alters_one_message_fails_the_audit() 
         (Bug::Alters, "seq 50 of room 2 was altered"),
     ] {
         let verdict = audit_with(bug).await;
-        assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
+        assert_matches!(verdict, Verdict::Violated(_));
         assert!(verdict.text().contains(finding), "{verdict:?}");
     }
 }

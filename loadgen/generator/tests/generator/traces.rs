@@ -1,5 +1,6 @@
 //! Tests reading and writing recordings of chat traffic, and their error messages.
 
+use std::assert_matches;
 use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::path::Path;
@@ -417,7 +418,7 @@ fn a_failed_recording_leaves_no_files() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("chat.csv");
     let nothing = record(&path, &[], 2, &[], &[]).unwrap_err();
-    assert!(matches!(nothing, RecordError::Nothing { .. }), "{nothing}");
+    assert_matches!(nothing, RecordError::Nothing { .. });
 
     let (recording, parts) = Recording::begin(&path, 2).unwrap();
     drop(recording);
@@ -433,7 +434,7 @@ fn a_failed_recording_leaves_no_files() {
     let names = ["a".to_owned()];
     let steps = [step(0, Kind::Send, 0, 0, 32)];
     let error = record(&path, &steps, 1, &names, &names).unwrap_err();
-    assert!(matches!(error, RecordError::Io { .. }), "{error}");
+    assert_matches!(error, RecordError::Io { .. });
     assert_eq!(file_names(dir.path()), ["chat.csv"]);
 }
 

@@ -5,7 +5,7 @@
 //! listens on a port that only the proxy uses. So the list of peers is the same with and without
 //! proxies, and a data directory can be started either way.
 //!
-//! A replica only sends requests on connections that it has dialed (see `node/peers/wire/`). The link
+//! A replica only sends requests on connections that it has dialed (see [`telegraft_cluster::node::wire`]). The link
 //! from `from` to `to` therefore carries the hello and all frames on the connections that `from`
 //! dialed, and the welcome on those that `to` dialed. Faults apply to whole frames; a hello or a
 //! welcome is only cut or delayed.

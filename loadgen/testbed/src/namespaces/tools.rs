@@ -76,7 +76,7 @@ pub(super) fn run(command: &mut Command, input: &str) -> Result<String, ToolErro
         },
     })?;
     if output.status.success() {
-        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
+        return Ok(String::from_utf8_lossy_owned(output.stdout));
     }
     Err(ToolError::Failed {
         command: text,

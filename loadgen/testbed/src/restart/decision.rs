@@ -59,7 +59,7 @@ impl Listing {
     pub(crate) fn new(known: Option<&KnownReplicas>, founders: usize) -> Listing {
         let founders = founders as NodeId;
         let ids = known.map_or_else(|| (1..=founders).collect(), KnownReplicas::ids);
-        let removed = known.map(|known| known.removed.clone()).unwrap_or_default();
+        let removed = known.map_or_default(|known| known.removed.clone());
         Listing {
             is_recorded: known.is_some(),
             founders,

@@ -1,5 +1,7 @@
 //! Tests the decision in states that `model.rs` lacks, such as corrupt logs and unfinished changes.
 
+use std::assert_matches;
+
 use telegraft_cluster::log::Identity;
 use telegraft_cluster::raft::{Configuration, LogIndex, Members, NodeId, Term};
 
@@ -274,10 +276,7 @@ fn only_a_conflict_with_an_entry_that_may_be_committed_is_refused() {
     let is_refused = |logs: [&[(Term, LogIndex)]; 3]| {
         let directories = named([1, 2, 3].map(|id| (id, with_terms(logs[id as usize - 1]))));
         let refusal = decide(&known(&[], &[]), &directories).err();
-        assert!(
-            matches!(refusal, None | Some(Refusal::Conflict)),
-            "{refusal:?}"
-        );
+        assert_matches!(refusal, None | Some(Refusal::Conflict));
         refusal.is_some()
     };
     let newest = &[(0, 0), (1, 10), (5, 11)];

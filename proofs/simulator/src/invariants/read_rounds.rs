@@ -219,7 +219,7 @@ fn judge_answers(
             status.term,
             open.wake,
             open.lease
-                .map_or_else(String::new, |at| format!(" (at {at}, by lease)")),
+                .map_or_default(|at| format!(" (at {at}, by lease)")),
             if seen.hands_over {
                 ", and it has asked another to take over"
             } else {

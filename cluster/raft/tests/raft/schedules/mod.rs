@@ -89,7 +89,7 @@ fn explain(seed: u64, violation: &Violation) -> String {
          replay: TELEGRAFT_SEED={seed} [TELEGRAFT_KEEP={}] cargo test -p telegraft-raft \
          --test raft schedules -- --nocapture",
         kept.join(","),
-        with_fewer.map_or_else(String::new, |violation| violation.to_string()),
+        with_fewer.map_or_default(|violation| violation.to_string()),
         end.join("\n"),
         kept.join(","),
     )

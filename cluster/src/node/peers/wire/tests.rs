@@ -1,5 +1,6 @@
 //! Frames survive the way to a peer, however the bytes arrive, and damaged ones are refused.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 
 use bytes::{Bytes, BytesMut};
@@ -283,10 +284,7 @@ fn handshakes_are_decoded_and_checked() {
         );
     }
     let mut http = BytesMut::from(&b"GET / HTTP/1.1\r\n\r\n"[..]);
-    assert!(matches!(
-        Hello::decode(&mut http),
-        Err(WireError::TooLong(_))
-    ));
+    assert_matches!(Hello::decode(&mut http), Err(WireError::TooLong(_)));
     for welcome in [None, Some(status())].into_iter().flat_map(welcomes) {
         let mut bytes = Vec::new();
         welcome.encode(&mut bytes);

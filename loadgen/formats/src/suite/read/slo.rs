@@ -81,9 +81,7 @@ fn read_limits(item: &Item<'_>) -> Result<Slo, Invalid> {
             limits.push((name, limit));
         }
     }
-    for pair in limits.windows(2) {
-        let (lower, lower_limit) = pair[0];
-        let (higher, higher_limit) = pair[1];
+    for &[(lower, lower_limit), (higher, higher_limit)] in limits.array_windows() {
         if lower_limit > higher_limit {
             let item = table.get(lower).expect("its value was read");
             return Err(item.invalid(format!(

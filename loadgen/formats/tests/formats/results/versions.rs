@@ -1,5 +1,7 @@
 //! Tests reading and appending to result files of earlier and later versions.
 
+use std::assert_matches;
+
 use telegraft_test_support::set_cell;
 
 use super::*;
@@ -109,7 +111,7 @@ fn files_of_a_later_version_are_refused() {
     dir.append_run(&[row.clone(), row]).unwrap();
     set_cell(&dir.path().join("runs.csv"), 3, "schema_version", "2");
     let error = dir.read_runs().unwrap_err();
-    assert!(matches!(error, ResultsError::Newer { .. }));
+    assert_matches!(error, ResultsError::Newer { .. });
     assert_eq!(
         error.to_string(),
         "runs.csv:3: this is format version 2, but this binary supports versions up to 1: a later \
@@ -122,5 +124,5 @@ fn files_of_a_later_version_are_refused() {
     )
     .unwrap();
     let error = dir.read_environment().unwrap_err();
-    assert!(matches!(error, ResultsError::Newer { .. }), "{error}");
+    assert_matches!(error, ResultsError::Newer { .. });
 }

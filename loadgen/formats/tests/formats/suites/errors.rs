@@ -12,6 +12,7 @@
 //! `UPDATE_GOLDENFILES=1 cargo test --test formats suites` writes the current messages. Read
 //! the difference before you commit it.
 
+use std::assert_matches;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -34,7 +35,7 @@ fn assert_golden_errors(name: &str, error_of: impl Fn(&str) -> String) {
     let valid_toml = valid_toml(name);
     let path = cases_directory().join(format!("{name}.txt"));
     let cases = fs::read_to_string(&path).unwrap();
-    let unescaped = |text: &str| text.strip_prefix(' ').unwrap_or(text).replace("\\n", "\n");
+    let unescaped = |text: &str| text.trim_prefix(' ').replace("\\n", "\n");
     let mut from = None;
     let mut to = None;
     let mut actual = String::new();
@@ -210,7 +211,7 @@ fn files_that_are_no_workloads_are_refused() {
         load_suite(&folder, &Overrides::default()).map(drop),
     ] {
         let error = loaded.unwrap_err();
-        assert!(matches!(error, SuiteError::Unreadable { .. }), "{error}");
+        assert_matches!(error, SuiteError::Unreadable { .. });
     }
     let badly_named = dir.path().join("….toml");
     fs::write(&badly_named, valid_toml("closed")).unwrap();

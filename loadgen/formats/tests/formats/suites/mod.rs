@@ -15,6 +15,7 @@ mod spelling;
 mod sweeps;
 mod systems;
 
+use std::assert_matches;
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
@@ -257,8 +258,8 @@ fn the_shipped_workloads_match_their_descriptions() {
     let chat = built_in("chat");
     assert_eq!(chat.kinds(), [Kind::Send, Kind::Inbox, Kind::Join]);
     assert_eq!(chat.arrival.peak(), Some(202.0));
-    assert!(matches!(chat.population.room_sizes, Popularity::Zipf(_)));
-    assert!(matches!(chat.message_bytes, Sizes::LogNormal { .. }));
+    assert_matches!(chat.population.room_sizes, Popularity::Zipf(_));
+    assert_matches!(chat.message_bytes, Sizes::LogNormal { .. });
     let polling = chat.polling.unwrap();
     assert_eq!(polling.every, Duration::from_secs(2));
     assert_eq!(polling.users, Some(400));

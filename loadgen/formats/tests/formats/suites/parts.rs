@@ -1,5 +1,6 @@
 //! The parts of a suite: `[[also]]`.
 
+use std::assert_matches;
 use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -245,7 +246,7 @@ fn overrides_replace_the_settings_of_parts() {
     };
     let (suite, _) = read(&recording, &faster);
     let arrival = &suite.also[0].workloads[0].arrival;
-    assert!(matches!(arrival, Arrival::Trace { speed: 2.0, .. }));
+    assert_matches!(arrival, Arrival::Trace { speed: 2.0, .. });
 }
 
 #[test]

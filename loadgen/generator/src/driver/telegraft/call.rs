@@ -3,6 +3,7 @@
 //! if it certainly had no effect.
 
 use std::collections::BTreeSet;
+use std::fmt::NumBuffer;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -410,17 +411,17 @@ impl Caller {
 
 /// Returns the path of a send. `concat` allocates once, and is faster than `format!`.
 fn send_path(room_id: u64) -> String {
-    let mut digits = itoa::Buffer::new();
-    ["/v1/rooms/", digits.format(room_id), "/messages"].concat()
+    let mut digits = NumBuffer::new();
+    ["/v1/rooms/", room_id.format_into(&mut digits), "/messages"].concat()
 }
 
 fn key_header(key: SessionKey) -> HeaderValue {
-    let mut session = itoa::Buffer::new();
-    let mut sequence = itoa::Buffer::new();
+    let mut session = NumBuffer::new();
+    let mut sequence = NumBuffer::new();
     let parts = [
-        session.format(key.session_id),
+        key.session_id.format_into(&mut session),
         "/",
-        sequence.format(key.sequence),
+        key.sequence.format_into(&mut sequence),
     ];
     HeaderValue::try_from(parts.concat()).expect("digits and a slash are visible")
 }

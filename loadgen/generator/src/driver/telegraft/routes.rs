@@ -248,6 +248,8 @@ impl Routes {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use hyper::header::{AUTHORIZATION, HOST};
 
     use super::*;
@@ -327,7 +329,7 @@ mod tests {
         assert!(!request.headers().contains_key(AUTHORIZATION));
         assert_eq!(routes.address(1), "[::1]:8351");
         let error = Routes::new(&["ftp://h".to_owned()], Targets::Any).expect_err("no HTTP");
-        assert!(matches!(error, RoutesError::NotHttp(_)));
+        assert_matches!(error, RoutesError::NotHttp(_));
     }
 
     #[test]
