@@ -12,7 +12,7 @@
 //!
 //! A cluster is upgraded one replica at a time, so two versions must understand each other.
 //!
-//! - ⚠ A kind of frame never changes. Every replica understands the kinds up to [`COMMON_KINDS`].
+//! - ⚠ A kind of frame never changes. Every replica understands the kinds up to `COMMON_KINDS`.
 //! - ⚠ A newer kind goes only to a peer that has said in its [`MemberStatus`] that it understands it.
 //! - This version sends a `MemberStatus` in every hello. Version 0.2.0 retries a closed connection with a plain hello, which has
 //!   none, and expects a plain answer. A replica that is starting can get such a hello, so it still answers it.
