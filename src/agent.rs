@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use telegraft_formats::suite::HostList;
-use telegraft_loadgen::jobs::generator::serve_as_agent;
+use telegraft_loadgen::jobs::agent::serve_as_agent;
 
 use crate::exit::{Exit, Failure};
 use crate::help::heading;

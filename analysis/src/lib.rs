@@ -3,11 +3,12 @@
 //! A report needs only the files of a result directory, which `telegraft_formats::results`
 //! describes. So it can be made again later and on another machine.
 //!
-//! Each module uses only modules above it:
+//! Each module uses only the modules that this table lists before it:
 //!
 //! | module | subject |
 //! |---|---|
 //! | `number`, [`stats`] | numbers as text, and statistics over trials |
+//! | `lists`, `prose` | grouping items, and parts of sentences |
 //! | `threads` | the threads for parallel work |
 //! | `input` | reading result directories |
 //! | `groups` | the trials of each configuration, and differences between configurations |
@@ -27,6 +28,7 @@ mod input;
 mod lists;
 mod number;
 mod plots;
+mod prose;
 pub mod report;
 pub mod stats;
 mod threads;

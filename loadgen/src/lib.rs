@@ -23,9 +23,9 @@
 //! | `threads` | locks, and blocking work beside async code |
 //! | `launch` | the processes of a cluster, and their links |
 //! | [`hosts`] | clusters on other machines, through an agent on each |
+//! | `faults` | schedules of faults, and the injector |
 //! | [`scrape`] | the replicas' metrics during a load |
 //! | [`check`] | a system file's interface, and the sync check |
-//! | `faults` | schedules of faults, and the injector |
 //! | [`jobs`] | the steps of a run; `bench`, `load`, `find-max` and `stress` |
 
 #![warn(

@@ -8,7 +8,8 @@ use crate::groups::distortion::Distortion;
 use crate::groups::disturbance::DisturbanceKind;
 use crate::groups::group::Group;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, join_non_empty};
+use crate::lists::{distinct, grouped_by};
+use crate::prose::join_non_empty;
 use crate::report::document::Doubt;
 
 /// Returns the distortions of the included ones among `runs`, because only these are compared. It

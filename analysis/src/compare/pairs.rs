@@ -21,8 +21,9 @@ use crate::input::run::Run;
 use crate::input::system::{
     delay_label, delay_mechanism, delays_differ, is_null_system, system_and_replicas_label,
 };
-use crate::lists::{distinct, grouped_by, text_if};
+use crate::lists::{distinct, grouped_by};
 use crate::number::{Number, all_digits, spread};
+use crate::prose::text_if;
 use crate::report::document::{Doubt, RowFacts};
 use crate::report::wording::notes;
 

@@ -14,8 +14,9 @@ use super::rows::{Correction, MetricRow, SideSample, Untestable};
 use super::stalls::Stalls;
 use super::trial::Statistic;
 use super::write::describe_row;
-use crate::lists::{distinct, listed};
+use crate::lists::distinct;
 use crate::number::sig3;
+use crate::prose::listed;
 use crate::report::wording::phrases::pluralize;
 use crate::stats::{ALPHA, Better, MIN_TRIALS, Verdict};
 

@@ -9,8 +9,9 @@ use crate::groups::metric::PooledValue;
 use crate::groups::pairing::{Difference, SharedTrials, resolution};
 use crate::input::op::ALL;
 use crate::input::run::Round;
-use crate::lists::{distinct, listed};
+use crate::lists::distinct;
 use crate::number::sig3;
+use crate::prose::listed;
 use crate::stats::{Estimate, Verdict};
 
 /// The fraction by which rounding to three digits may change a value.

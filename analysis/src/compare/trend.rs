@@ -24,7 +24,7 @@ use super::trial::{self, Statistic, Trial};
 use crate::AnalysisError;
 use crate::groups::pairing::Difference;
 use crate::input::data::Data;
-use crate::lists::join_non_empty;
+use crate::prose::join_non_empty;
 
 /// The most sides of a trend: a year of weekly measurements.
 pub const MOST_SIDES: usize = 52;

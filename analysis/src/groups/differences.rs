@@ -8,8 +8,9 @@ use crate::groups::group::Group;
 use crate::groups::pairing::share_directory;
 use crate::groups::settings::{Aspect, Settings};
 use crate::input::system::{asked_for_same_reads, delays_differ, has_system_file, is_null_system};
-use crate::lists::{distinct, listed};
+use crate::lists::distinct;
 use crate::number::all_digits;
+use crate::prose::listed;
 
 /// What must agree besides the settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -14,7 +14,8 @@ use super::group::Group;
 use super::steady_state::ramps;
 use crate::input::data::Data;
 use crate::input::run::{MinorFlaw, Run};
-use crate::lists::{distinct, grouped_by, text_if};
+use crate::lists::{distinct, grouped_by};
+use crate::prose::text_if;
 
 /// A reason to mark the values of a configuration. ⚠ Its text is a value in the column `flags`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, strum::Display)]

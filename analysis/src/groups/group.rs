@@ -492,3 +492,8 @@ fn load_settings(row: &RunLine) -> Vec<Setting> {
         .filter(|setting| setting.differs_from_default(row));
     load.chain(request_path).collect()
 }
+
+/// The operation that represents a group: all operations together, or the only one.
+pub(crate) fn main_op<'a>(group: &Group<'a>) -> &'a Op {
+    group.operations().last().copied().unwrap_or(ALL)
+}

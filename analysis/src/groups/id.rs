@@ -7,7 +7,7 @@
 use telegraft_formats::results::{RunLine, SettingValue};
 use telegraft_formats::settings::{NO_CONDITION, Setting};
 
-use crate::lists::text_if;
+use crate::prose::text_if;
 
 /// Identifies a setting's value in the macros of the summary's rows.
 pub(crate) fn in_macro(setting: Setting, row: &RunLine) -> String {

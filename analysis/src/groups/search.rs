@@ -13,7 +13,8 @@ use super::group::Group;
 use crate::input::audit_row::is_violation;
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, listed, present};
+use crate::lists::{distinct, grouped_by, present};
+use crate::prose::listed;
 
 /// Why the true highest rate may be above the one that a search found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, strum::Display)]

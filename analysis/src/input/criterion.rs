@@ -19,7 +19,7 @@ use telegraft_formats::results::ResultsError;
 
 use super::locate::{exists, has_results, subdirectories, unreadable};
 use crate::io_failure;
-use crate::lists::{listed, text_if};
+use crate::prose::{listed, text_if};
 use crate::stats::{Estimate, Interval};
 
 const NEW: &str = "new";

@@ -4,7 +4,8 @@ use telegraft_formats::results::FailureRow;
 use telegraft_formats::workload::{counted, printable};
 
 use crate::input::data::Data;
-use crate::lists::{distinct, grouped_by, listed, text_if};
+use crate::lists::{distinct, grouped_by};
+use crate::prose::{listed, text_if};
 
 /// The most runs that a sentence names.
 const MAX_NAMED_RUNS: usize = 6;

@@ -10,7 +10,8 @@ use crate::input::data::Data;
 use crate::input::definition::planned_duration_s;
 use crate::input::run::Run;
 use crate::input::system::is_null_system;
-use crate::lists::{counted, grouped_by, join_non_empty};
+use crate::lists::grouped_by;
+use crate::prose::{join_non_empty, tally};
 
 /// A longer schedule would not fit into a label, so a checksum stands for its times.
 const MAX_FAULTS_WITH_TIMES: usize = 2;
@@ -60,7 +61,7 @@ fn planned(faults: &[Fault], duration_s: Option<f64>) -> String {
     }
     let mut checksum = flate2::Crc::new();
     checksum.update(schedule.as_bytes());
-    let actions = counted(faults.iter().map(action));
+    let actions = tally(faults.iter().map(action));
     format!("{actions} (schedule {:08x})", checksum.sum())
 }
 
@@ -80,7 +81,7 @@ pub(crate) fn behind_checksum(faults: &[Fault], runs: &[&Run]) -> Option<String>
         _ if steps.len() <= MAX_FAULTS_WITH_TIMES => None,
         [first, .., last] if steps.len() > MAX_DESCRIBED_FAULTS => Some(format!(
             "{} from {} to {}",
-            counted(faults.iter().map(action)),
+            tally(faults.iter().map(action)),
             duration_text(first.at),
             duration_text(last.at)
         )),
@@ -99,7 +100,7 @@ fn steps(faults: &[Fault], duration_s: Option<f64>) -> Vec<String> {
     let timed = faults.iter().map(|fault| with_times(fault, duration_s));
     let timed: Vec<String> = timed.collect();
     let equal = timed.chunk_by(|one, next| one == next);
-    equal.map(|same| counted(same.iter().cloned())).collect()
+    equal.map(|same| tally(same.iter().cloned())).collect()
 }
 
 fn action(fault: &Fault) -> String {
@@ -128,7 +129,7 @@ fn observed(runs: &[&Run]) -> String {
     };
     let events = run.events.iter();
     let faults = events.filter(|row| row.detail.parse::<FaultTarget>().is_ok());
-    match counted(faults.map(|row| format!("{} {}", row.event, row.detail))) {
+    match tally(faults.map(|row| format!("{} {}", row.event, row.detail))) {
         name if name.is_empty() => "unknown".to_owned(),
         name => name,
     }

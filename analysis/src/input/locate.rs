@@ -13,7 +13,8 @@ use telegraft_formats::results::{
 use crate::input::audit_row::AuditRow;
 use crate::input::criterion::is_criterion;
 use crate::io_failure;
-use crate::lists::{distinct, join_non_empty};
+use crate::lists::distinct;
+use crate::prose::join_non_empty;
 
 /// The file that `stress --situations` writes.
 pub(super) const SITUATIONS: &str = "situations.json";

@@ -13,6 +13,7 @@
 //! | `faults.rs`, `old_faults.rs`, `phases.rs` | a run's faults and their outages, also in old results, and the phases between them |
 //! | `busy_disk.rs` | the runs whose disk other programs kept busy |
 //! | `leaders.rs` | a run's changes of leader |
+//! | `head.rs` | the beginning of any file |
 //! | `locate.rs` | which results a path stands for |
 //! | `arguments.rs` | the paths and the named experiments of a command line |
 //! | `criterion.rs` | criterion's directory, which is not part of the data |
@@ -41,6 +42,7 @@ pub(crate) mod definition;
 pub(crate) mod experiments;
 pub(crate) mod failed_requests;
 pub(crate) mod faults;
+pub(crate) mod head;
 pub(crate) mod hosts;
 mod leaders;
 mod load_shape;

@@ -7,7 +7,8 @@ use telegraft_formats::workload::counted;
 
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, text_if};
+use crate::lists::{distinct, grouped_by};
+use crate::prose::text_if;
 
 /// The runs that an unfinished suite has not made.
 #[derive(Clone, Copy, Debug)]

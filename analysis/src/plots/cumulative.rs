@@ -7,7 +7,7 @@ use super::scale::Scale;
 use super::style::series_styles;
 use super::text::{float, labelled, three_digits};
 use super::{Colour, Drawing, Heading, Plot};
-use crate::lists::up_to;
+use crate::prose::up_to;
 
 /// The height of the panel, in pixels.
 const HEIGHT: f64 = 270.0;

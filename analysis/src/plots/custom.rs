@@ -5,7 +5,7 @@ use super::legend::{Legend, Symbol};
 use super::scale::Scale;
 use super::text::{FontStyle, LINE_HEIGHT, fit, float, width, wrap, wrap_whole};
 use super::{Drawing, REPORT_PRODUCER, marked_label};
-use crate::lists::text_if;
+use crate::prose::text_if;
 
 /// The minimum height of a panel in a plot of a given size, in pixels.
 const MIN_PANEL_HEIGHT: f64 = 60.0;

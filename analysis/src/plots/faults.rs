@@ -12,8 +12,8 @@ use super::style::{Marker, Role, series_styles};
 use super::text::{events_sentence, finite, fit, float, three_digits, width};
 use super::time::{SECONDS_CAPTION, TENTHS_CAPTION, TimeAxis, describe_rates, rate_curve};
 use super::{Colour, Heading, Plot};
-use crate::lists::up_to;
 use crate::number::all_digits;
+use crate::prose::up_to;
 
 /// The height of the lane for one kind of fault, in pixels.
 const LANE_HEIGHT: f64 = 22.0;

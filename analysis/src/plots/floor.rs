@@ -8,7 +8,7 @@ use super::scale::{Scale, extent};
 use super::style::{Paint, REFERENCE_DASH, Role, SeriesStyle, series_styles};
 use super::text::{finite, labelled, not_drawn, three_digits};
 use super::{Colour, Heading, Latency, Plot};
-use crate::lists::up_to;
+use crate::prose::up_to;
 
 /// The height of the panels, in pixels.
 const HEIGHT: f64 = 270.0;

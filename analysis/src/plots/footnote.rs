@@ -5,7 +5,7 @@ use super::drawing::Anchor;
 use super::style::Paint;
 use super::text::{FontStyle, LINE_HEIGHT, float, wrap_whole};
 use super::{Plot, svg};
-use crate::lists::text_if;
+use crate::prose::text_if;
 
 /// The fonts of PDF and PNG lack the warning sign of the tables. LaTeX's tables have this sign too.
 const DAGGER: &str = "†";

@@ -10,8 +10,8 @@ use super::style::series_styles;
 use super::text::{finite, not_drawn, three_digits};
 use super::time::{Marks, TimeAxis, in_buckets, maximum, mean};
 use super::{Colour, Heading, Mark, Plot};
-use crate::lists::up_to;
 use crate::number::{Number, all_digits};
+use crate::prose::up_to;
 
 /// The data for the plot of lag over time.
 #[derive(Clone, Debug, Default)]

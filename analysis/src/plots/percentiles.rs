@@ -8,8 +8,8 @@ use super::scale::{NAMED_QUANTILES, Scale};
 use super::style::{Marker, SeriesStyle, series_styles};
 use super::text::{finite, labelled, three_digits};
 use super::{Colour, Heading, Plot};
-use crate::lists::{text_if, up_to};
 use crate::number::all_digits;
+use crate::prose::{text_if, up_to};
 
 /// The data of a plot.
 #[derive(Clone, Debug, Default)]

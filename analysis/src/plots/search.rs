@@ -9,8 +9,8 @@ use super::scale::Scale;
 use super::style::{Dot, Marker, Paint, REFERENCE_DASH, Role};
 use super::text::{finite, fit, three_digits};
 use super::{Colour, Heading, Latency, Plot};
-use crate::lists::up_to;
 use crate::number::all_digits;
+use crate::prose::up_to;
 
 /// The height of the panel, and of the row above it that labels the highest rate, in pixels.
 const HEIGHT: f64 = 270.0;

@@ -12,7 +12,7 @@ use super::scale::Scale;
 use super::style::{Area, Paint, Role};
 use super::text::{FontStyle, LINE_HEIGHT, decimal, finite, fit, float, three_digits, width, wrap};
 use super::{Colour, Heading, Plot};
-use crate::lists::up_to;
+use crate::prose::up_to;
 
 /// The mean times of a configuration's writes, in milliseconds. Means can be added up, unlike
 /// medians and percentiles.

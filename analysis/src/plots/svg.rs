@@ -7,7 +7,7 @@ use super::drawing::{Anchor, Drawing, Element, Label, Position, Shape, ShapeStyl
 use super::style::{Paint, sheet};
 use super::text::{FONT_SIZE, escape};
 use super::{REPORT_PRODUCER, SVG_CLASS};
-use crate::lists::text_if;
+use crate::prose::text_if;
 
 /// Returns the complete SVG. `name` keeps its ids different from those of other plots.
 pub(crate) fn svg(drawing: &Drawing, name: &str, title: &str, alt: &str) -> String {

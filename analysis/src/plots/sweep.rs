@@ -13,8 +13,8 @@ use super::scale::{Scale, grows_geometrically};
 use super::style::{Marker, Paint, REFERENCE_DASH, Role, SeriesStyle, series_styles};
 use super::text::{FontStyle, LINE_HEIGHT, finite, fit, float, labelled, width, with_interval};
 use super::{Colour, Heading, Plot};
-use crate::lists::{text_if, up_to};
 use crate::number::Number;
+use crate::prose::{text_if, up_to};
 use layout::Layout;
 
 /// The maximum width of the slot that the series share at one value of a numeric axis, in pixels.

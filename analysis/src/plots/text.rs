@@ -1,7 +1,8 @@
 //! Measures, shortens and formats text for plots.
 
-use crate::lists::{grouped_by, text_if, up_to};
+use crate::lists::grouped_by;
 use crate::number::{Number, group};
+use crate::prose::{text_if, up_to};
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum FontStyle {

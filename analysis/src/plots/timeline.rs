@@ -13,8 +13,8 @@ use super::time::{
     rate_curve,
 };
 use super::{Colour, Drawing, Heading, Latency, Mark, MarkKind, Plot};
-use crate::lists::{capitalized, text_if, up_to};
 use crate::number::all_digits;
+use crate::prose::{capitalized, text_if, up_to};
 
 /// The height of a panel, in pixels.
 const HEIGHT: f64 = 170.0;

@@ -8,7 +8,8 @@ use super::style::{Colour, SeriesStyle, series_styles};
 use super::sweep::DrawnEstimate;
 use super::text::{float, not_drawn, three_digits, width, with_interval};
 use super::{Heading, MAX_LINES, Plot};
-use crate::lists::{even_chunks, present, up_to};
+use crate::lists::{even_chunks, present};
+use crate::prose::up_to;
 
 /// The data for the plot of a trend.
 #[derive(Clone, Debug, Default)]

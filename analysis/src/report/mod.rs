@@ -5,6 +5,7 @@
 //!
 //! | layer | contents |
 //! |---|---|
+//! | `context/` | the `Context`: the configurations of a report, and which settings were varied |
 //! | `document/` | sections, tables, figures and text, independent of the output formats |
 //! | `wording/` | the words, cells and colours that the sections share |
 //! | `query/` | tables and plots of selected results, for the reports and the commands |
@@ -12,32 +13,34 @@
 //! | `keys/` | the keys by which write-ups and LaTeX documents quote cells |
 //! | `output/` | Markdown, HTML, JSON, LaTeX, CSV and the terminal |
 //! | `outline/` | the list of experiments, which every output renders |
-//! | `own.rs`, `combined/` | the report of one experiment, and that of several |
-//! | `user_table/`, `microbench/`, `imported.rs` | the reports of a user's table and of criterion's directory |
+//! | `single_experiment.rs`, `combined/` | the report of one experiment, and that of several |
+//! | `write_up_source.rs` | the reports in which a write-up looks its markers up |
+//! | `user_table/`, `microbench/`, `foreign_results.rs` | the reports of a user's table and of criterion's directory |
 //! | `query_commands.rs` | `telegraft table` and `telegraft plot`, from input to output |
 //! | `paper/` | a LaTeX project with a part of the report |
 
 mod combined;
+pub(crate) mod context;
 pub(crate) mod document;
-mod imported;
+mod foreign_results;
 pub(crate) mod keys;
 pub(crate) mod microbench;
 pub(crate) mod outline;
 pub(crate) mod output;
-mod own;
 mod paper;
 pub mod query;
 mod query_commands;
-pub(crate) mod quotable;
 pub(crate) mod sections;
+mod single_experiment;
 mod user_table;
 pub(crate) mod wording;
+pub(crate) mod write_up_source;
 
 use std::iter::zip;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-pub use imported::ForeignReport;
+pub use foreign_results::ForeignReport;
 pub use output::html::COLOURS;
 pub use paper::{Paper, write_paper};
 pub use sections::answers::{Answer, Question};
@@ -53,12 +56,12 @@ pub use crate::input::arguments::Arguments;
 pub use crate::input::criterion::is_criterion;
 use crate::input::data::Data;
 pub use crate::input::locate::{default_out, is_user_table};
+use context::Context;
 use document::{Document, TableId};
 use outline::{Entry, Outline};
 use output::values::Values;
 use output::{earlier, files, json, markdown, values};
-use own::{OwnReport, OwnTerminal};
-use wording::context::Context;
+use single_experiment::{OwnReport, OwnTerminal};
 
 /// A report.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -133,7 +136,8 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
     });
     let ((own_reports, terminals), values): ((Vec<_>, Vec<_>), Vec<_>) =
         rayon::join(|| own_reports.unzip(), || values.collect());
-    let values_of = |context: &Context<'_>| values::file(context, &values, &own_reports);
+    let keyed: Vec<_> = own_reports.iter().map(OwnReport::keyed).collect();
+    let values_of = |context: &Context<'_>| values::file(context, &values, &keyed);
     let (combined, report, values) = if let [only] = &own_reports[..] {
         let report = Report {
             markdown: markdown::markdown(&only.document),

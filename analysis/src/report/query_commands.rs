@@ -10,9 +10,9 @@ use super::query::{
 };
 use super::sections::{summary, warnings};
 use super::user_table::{self, UserDataset};
-use super::wording::context::Context;
 use crate::input::data::Data;
-use crate::lists::text_if;
+use crate::prose::text_if;
+use crate::report::context::Context;
 use crate::report::output::table::latex::escape::lacks_glyph;
 
 const GLYPH_WARNING: &str = "⚠ The table has characters that pdfLaTeX may lack, such as Greek or Cyrillic letters. \

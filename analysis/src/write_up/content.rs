@@ -8,7 +8,7 @@ use crate::report::document::text::{escape, first_sentence};
 use crate::report::document::{
     Block, Document, Figure, MARK, Section, Table, Text, split_qualified,
 };
-use crate::report::quotable::Quotable;
+use crate::report::write_up_source::Quotable;
 
 /// The link target of a figure, and what its author must know about it.
 pub(super) type Link = (String, Option<Concern>);

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::lists::up_to;
+use crate::prose::up_to;
 
 /// The number of known names that an error lists at most.
 const MAX_LISTED_NAMES: usize = 40;

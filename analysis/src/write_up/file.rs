@@ -21,7 +21,7 @@ use crate::lists::distinct;
 use crate::report::document::Figure;
 use crate::report::document::text::one_line;
 use crate::report::output::own_files::is_plot;
-use crate::report::quotable::Quotable;
+use crate::report::write_up_source::Quotable;
 use crate::{AnalysisError, io_failure, report};
 
 /// The directory of the plots in a result directory.

@@ -4,11 +4,11 @@ use super::content::{Content, experiment, find, table, unknown_name};
 use super::error::Problem;
 use super::markers::{EXPERIMENT, FROM};
 use super::warning::Concern;
-use crate::lists::text_if;
+use crate::prose::text_if;
 use crate::report::document::text::escape;
 use crate::report::document::{Cell, Note, split_qualified};
 use crate::report::keys::{self, Fit, KeyedTable, Quote};
-use crate::report::quotable::Quotable;
+use crate::report::write_up_source::Quotable;
 
 /// Follows a marked value. The mark of the reports would stop pdfLaTeX.
 const DAGGER: &str = "†";

@@ -1,16 +1,27 @@
 //! The jobs `bench`, `load`, `find-max` and `stress`, and what they share.
 //!
-//! - `run/` has the steps of one run, and `pilot/` calibrates its warm-up and duration.
-//! - `machines.rs` starts clusters, and `generator.rs` delegates runs to the generator's host.
-//! - `goals.rs` evaluates SLOs, and `recordings.rs` protects the replayed files.
-//! - `system_files.rs` checks a user's program, and `program_files/` notices if it changes.
-//! - This file creates the result directory, and the nonce that makes a job's names unique.
+//! This file creates the result directory, and the nonce that makes a job's names unique. Each
+//! module uses only those that this table lists before it:
+//!
+//! | module | subject |
+//! |---|---|
+//! | `descriptors.rs`, `progress/` | the open files that a run needs, and the progress display |
+//! | `run/`, `error.rs` | the steps of one run, and why a job fails |
+//! | `pilot/` | calibrates the warm-up and the duration of a run |
+//! | `goals.rs`, `recordings.rs` | evaluates SLOs, and protects the replayed files |
+//! | `program_files/` | notices if a user's program changes |
+//! | `machines.rs` | starts clusters |
+//! | `system_files.rs` | checks a user's program |
+//! | `delegation.rs` | moves a job's runs to the generator's host |
+//! | `load/`, `stress/`, `bench/`, `find_max/` | the jobs |
+//! | `agent.rs` | makes the delegated runs on that host |
 
+pub mod agent;
 pub mod bench;
+mod delegation;
 mod descriptors;
 mod error;
 pub mod find_max;
-pub mod generator;
 pub mod goals;
 pub mod load;
 mod machines;

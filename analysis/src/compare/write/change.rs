@@ -4,8 +4,9 @@ use crate::compare::absolute_change::AbsoluteChange;
 use crate::compare::rows::{MetricRow, Untestable, letters_where};
 use crate::compare::trial::Statistic;
 use crate::groups::pairing::Change;
-use crate::lists::{grouped_by, text_if};
+use crate::lists::grouped_by;
 use crate::number::{MIN_RATIO_AS_FACTOR, all_digits, change_in_words, percent_off, sig3, times};
+use crate::prose::text_if;
 use crate::stats::{Interval, Verdict};
 
 /// The result of a row whose interval allows both no difference and a large one.

@@ -9,8 +9,8 @@ use crate::compare::pairs::PairKind;
 use crate::compare::rows::MetricRow;
 use crate::compare::stalls::Stalls;
 use crate::compare::trial::Statistic;
-use crate::lists::listed;
 use crate::number::{all_digits, percent_off, sig3};
+use crate::prose::listed;
 use crate::report::wording::phrases::pluralize;
 use crate::stats::{Better, Estimate, Verdict};
 

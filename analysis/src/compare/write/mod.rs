@@ -25,7 +25,8 @@ use super::comparison::{Compared, Comparison, InvalidRun};
 use super::rows::MetricRow;
 use super::trial::is_beside_load;
 use crate::input::data::file_kind;
-use crate::lists::{grouped_by, up_to};
+use crate::lists::grouped_by;
+use crate::prose::up_to;
 
 impl Comparison {
     /// Whether the terminal lists a row. It leaves out single operations that only repeat their

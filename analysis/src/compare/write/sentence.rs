@@ -12,8 +12,9 @@ use crate::compare::rows::MetricRow;
 use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{Trend, TrendRow, step_towards};
 use crate::compare::trial::{Statistic, is_beside_load};
-use crate::lists::{listed, present, text_if};
+use crate::lists::present;
 use crate::number::{change_in_words, percent_off, than_or_as};
+use crate::prose::{listed, text_if};
 use crate::stats::{MIN_TRIALS, Verdict};
 
 /// Most readers ask for throughput and the write outage first. So a latency is named instead only

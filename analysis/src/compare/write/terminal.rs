@@ -6,7 +6,7 @@ use crate::compare::comparison::Comparison;
 use crate::compare::pairs::name;
 use crate::compare::rows::{MetricRow, SideSample, letters_where};
 use crate::compare::trend_rows::step_towards;
-use crate::lists::text_if;
+use crate::prose::text_if;
 use crate::report::document::text::{WIDTH, shortened, wrap};
 use crate::report::document::{Cell, Column, MARK, Table, Text};
 

@@ -7,10 +7,10 @@ use crate::groups::settings::CLOSED;
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
 use crate::input::shards::tests::run;
+use crate::report::context::Context;
 use crate::report::document::Cell;
 use crate::report::sections::results::sweep::effects::comparisons;
 use crate::report::wording;
-use crate::report::wording::context::Context;
 use crate::stats::simulation_tests::Random;
 
 const SETTINGS: [Setting; 3] = [Setting::Clients, Setting::Rtt, Setting::Replicas];

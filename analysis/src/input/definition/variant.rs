@@ -11,7 +11,8 @@ use telegraft_formats::settings::Setting;
 use super::{Definition, Field, workload_and_arrival};
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, join_non_empty};
+use crate::lists::{distinct, grouped_by};
+use crate::prose::join_non_empty;
 
 const SEPARATOR: &str = " + ";
 

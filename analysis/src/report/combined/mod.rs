@@ -15,13 +15,14 @@ use rayon::prelude::*;
 use telegraft_formats::results::Problem;
 
 use crate::input::data::Data;
-use crate::lists::{grouped_by, listed, up_to};
+use crate::lists::grouped_by;
+use crate::prose::{listed, up_to};
+use crate::report::context::Context;
 use crate::report::document::{Block, Document, Link, Section, Text, qualified};
 use crate::report::outline::Entry;
-use crate::report::own::OwnReport;
 use crate::report::sections::answers::Answer;
 use crate::report::sections::summary::{self, Row, Summary};
-use crate::report::wording::context::Context;
+use crate::report::single_experiment::OwnReport;
 
 const MAX_NAMES_IN_TITLE: usize = 5;
 

@@ -1,11 +1,12 @@
 //! Joins the tables that have the same name in the reports of several experiments.
 
 use super::by_experiment;
-use crate::lists::{distinct, listed};
+use crate::lists::distinct;
+use crate::prose::listed;
 use crate::report::document::{
     Cell, Column, EXPERIMENT_COLUMN, Role, Table, Text, qualified, set_up_sentence,
 };
-use crate::report::own::OwnReport;
+use crate::report::single_experiment::OwnReport;
 
 /// Returns a table with the rows of `tables`. It has their columns, and then one for the experiment.
 /// `all` also has the experiments that lack this table.

@@ -7,8 +7,8 @@ use crate::input::data::Data;
 use crate::report::document::text::{one_line, wrap};
 use crate::report::document::{Document, MARK, Text};
 use crate::report::output::summary::{heading, paragraphs, warnings};
-use crate::report::own::{OwnReport, OwnTerminal};
 use crate::report::sections::summary::Summary;
+use crate::report::single_experiment::{OwnReport, OwnTerminal};
 
 /// Returns the verdict, and then each experiment's warnings, finding, main table and facts.
 pub(in crate::report) fn styled(

@@ -5,8 +5,9 @@
 
 use super::{Cell, Figure, Note, Table, Text, set_up_sentence};
 use crate::groups::distortion::{Distortion, WorstRun};
-use crate::lists::{capitalized, distinct, grouped_by, listed, text_if, up_to};
+use crate::lists::{distinct, grouped_by};
 use crate::plots::{Plot, marked_label};
+use crate::prose::{capitalized, listed, text_if, up_to};
 
 /// The most configurations that a note names.
 const MAX_NAMED: usize = 3;

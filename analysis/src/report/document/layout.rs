@@ -7,7 +7,8 @@
 use std::mem::take;
 
 use super::{Block, Cell, Document, MARK, Section, Table, TableId, Text};
-use crate::lists::{distinct, grouped_by, text_if};
+use crate::lists::{distinct, grouped_by};
+use crate::prose::text_if;
 
 /// Tables with more rows are folded. Under a question, all tables are folded.
 pub(super) const MAX_UNFOLDED_ROWS: usize = 15;

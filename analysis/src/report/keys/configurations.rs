@@ -6,8 +6,8 @@ use super::normalized;
 use crate::groups::group::Group;
 use crate::groups::id;
 use crate::groups::key::Key;
+use crate::report::context::Context;
 use crate::report::document::{Cell, Table};
-use crate::report::wording::context::Context;
 
 /// The configurations of one experiment.
 #[derive(Debug, Default)]

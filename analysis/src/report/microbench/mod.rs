@@ -9,8 +9,9 @@ use telegraft_formats::results::utc;
 
 use crate::groups::pairing::Change;
 use crate::input::criterion::{Benchmark, Benchmarks};
-use crate::lists::{distinct, listed};
+use crate::lists::distinct;
 use crate::number::{sig3, signed_percent};
+use crate::prose::listed;
 use crate::report::document::{Block, Cell, Column, Document, Section, Table, Text};
 use crate::report::wording::phrases::pluralize;
 use crate::stats::Estimate;

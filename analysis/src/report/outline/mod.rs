@@ -19,8 +19,8 @@ use crate::input::arguments::Arguments;
 use crate::input::data::Data;
 use crate::input::gather::Directories;
 use crate::input::precedence;
+use crate::report::context::Context;
 use crate::report::sections::finding::{self, Finding};
-use crate::report::wording::context::Context;
 use crate::{AnalysisError, MAX_EXPERIMENTS};
 use names::{Name, Written};
 

@@ -9,7 +9,8 @@ use super::Part;
 use crate::AnalysisError;
 use crate::input::arguments::NamedPaths;
 use crate::input::data::{Data, Source};
-use crate::lists::{distinct, join_non_empty};
+use crate::lists::distinct;
+use crate::prose::join_non_empty;
 use crate::report::output::values::camel_case;
 use crate::report::wording::cells::numbered;
 

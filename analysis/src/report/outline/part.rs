@@ -8,11 +8,11 @@ use crate::input::data::{Data, Source};
 use crate::input::experiments::EXAM_SUITES;
 use crate::input::run::Run;
 use crate::input::system::{Subject, is_null_system};
+use crate::report::context::Context;
 use crate::report::document::Document;
 use crate::report::sections::compose::{compose, consistency_and_method};
 use crate::report::sections::results::sweep;
 use crate::report::sections::summary::Summary;
-use crate::report::wording::context::Context;
 
 /// The built-in suites that answer none of a paper's questions.
 const SUITES_WITH_OWN_QUESTION: [&str; 3] = ["delivery", "elections", "growth"];

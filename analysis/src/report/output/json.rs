@@ -12,9 +12,9 @@ use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::op::Op;
 use crate::input::run::PER_MILLE;
+use crate::report::context::Context;
 use crate::report::document::{Document, Text};
 use crate::report::sections::summary::{Milliseconds, Summary};
-use crate::report::wording::context::Context;
 
 /// The version of the format.
 const SCHEMA_VERSION: u32 = 1;

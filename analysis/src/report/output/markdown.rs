@@ -1,7 +1,7 @@
 //! Writes reports as Markdown.
 
 use super::own_files::MARKDOWN_MARK;
-use crate::lists::text_if;
+use crate::prose::text_if;
 use crate::report::document::text::{escape, first_sentence, one_line};
 use crate::report::document::{Block, Document, Figure, Link, Section, Text};
 

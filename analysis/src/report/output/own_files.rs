@@ -1,9 +1,8 @@
 //! Recognises the files of earlier reports, which are the only ones that a report may replace.
 
-use std::fs::File;
-use std::io::Read as _;
 use std::path::Path;
 
+use crate::input::head::head;
 use crate::plots::{REPORT_PRODUCER, SVG_CLASS};
 
 /// The mark in `report.md`, below the title.
@@ -16,23 +15,8 @@ pub(super) const PAGE_MARK: &str = "<meta name=\"generator\" content=\"telegraft
 /// The beginning of each table's LaTeX file.
 pub(super) const TEX_BEGINNING: &str = "% Needs \\usepackage{";
 
-/// The number of bytes at the beginning of a file that are searched for marks.
-const HEAD_BYTES: u64 = 16 << 10;
-
 /// Sections that each `report.md` had before the mark was introduced.
 const LEGACY_SECTIONS: [&str; 2] = ["\n## In short\n", "\n## Findings\n"];
-
-/// Returns the first [`HEAD_BYTES`] of a regular file.
-pub(crate) fn head(path: &Path) -> Option<String> {
-    let mut head = Vec::new();
-    // Reading a pipe could block forever.
-    if !path.is_file() {
-        return None;
-    }
-    let file = File::open(path).ok()?;
-    file.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
-    Some(String::from_utf8_lossy(&head).into_owned())
-}
 
 /// Whether the file is the `report.md` of a report.
 pub(super) fn is_markdown(path: &Path) -> bool {

@@ -3,7 +3,8 @@
 use anstyle::{AnsiColor, Style};
 use telegraft_formats::systems::System;
 
-use crate::lists::{distinct, text_if};
+use crate::lists::distinct;
+use crate::prose::text_if;
 use crate::report::document::text::{WIDTH, shortened, wrap};
 use crate::report::document::{
     Block, Cell, Column, Doubt, FEW_SAMPLES, MARK, Role, Span, Table, Text, UNKNOWN, doubts,

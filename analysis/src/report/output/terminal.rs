@@ -2,12 +2,12 @@
 
 use super::summary::paragraphs;
 use crate::groups::metric::Metric;
+use crate::report::context::Context;
 use crate::report::document::text::{one_line, wrap};
 use crate::report::document::{Document, MARK, OutputKind, Table, TableId, Text};
 use crate::report::sections::results::{consistency, stress};
 use crate::report::sections::{disturbed, topics, warnings};
 use crate::report::wording::cells::{invalid_reason, run_name};
-use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::{machine, notes};
 

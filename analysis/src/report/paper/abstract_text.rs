@@ -12,7 +12,9 @@ use crate::groups::metric::Metric;
 use crate::input::data::Data;
 use crate::input::machine_and_build::{BUILD, HOST, MACHINE, OfEnvironment};
 use crate::input::system::Subject;
-use crate::lists::{distinct, listed, present};
+use crate::lists::{distinct, present};
+use crate::prose::listed;
+use crate::report::context::Context;
 use crate::report::document::Text;
 use crate::report::sections::finding::{Form, Marks};
 use crate::report::sections::results::growth::durations::join_sentence;
@@ -20,7 +22,6 @@ use crate::report::sections::results::latency::deliveries;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{failover, replicas};
 use crate::report::sections::warnings;
-use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 use crate::report::wording::{caveats, cells, site};
 

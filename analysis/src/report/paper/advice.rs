@@ -9,13 +9,14 @@ use super::experiments::subsection::Experiment;
 use super::latex::GENERATED;
 use crate::input::arguments::Arguments;
 use crate::input::data::Data;
-use crate::lists::{distinct, listed, present, text_if};
+use crate::lists::{distinct, present};
+use crate::prose::{listed, text_if};
+use crate::report::context::Context;
 use crate::report::outline::names::{Name, directory_name, macro_prefix};
 use crate::report::outline::{Entry, Outline, PartReport};
 use crate::report::query::command::shell_word;
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::summary;
-use crate::report::wording::context::Context;
 
 const MISSING_VERSIONS_SECTION: &str = "main.tex lacks the section \"Before and after\". Add \\input{generated/versions-answer} to it, and the \
     same for versions-figure and versions-table.";

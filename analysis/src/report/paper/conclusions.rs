@@ -12,11 +12,13 @@ use super::speed::{clients, main_group};
 use super::workloads::mostly;
 use crate::groups::differences::differ_only_in_replicas;
 use crate::groups::faults::has_unknown_outage;
-use crate::groups::group::{Group, ceiling};
+use crate::groups::group::{Group, ceiling, main_op};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference};
-use crate::lists::{capitalized, grouped_by, listed, present, text_if, uncapitalized};
+use crate::lists::{grouped_by, present};
 use crate::number::{percent_off, sig3};
+use crate::prose::{capitalized, listed, text_if, uncapitalized};
+use crate::report::context::Context;
 use crate::report::document::{Text, doubts};
 use crate::report::sections::finding::{Finding, Form, Marks};
 use crate::report::sections::preconditions::Claim;
@@ -27,9 +29,8 @@ use crate::report::sections::results::{
 };
 use crate::report::wording::audit::Retention;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
-use crate::report::wording::context::Context;
 use crate::report::wording::effects::change::MetricChange;
-use crate::report::wording::phrases::{self, main_op};
+use crate::report::wording::phrases;
 use crate::report::wording::{caveats, cells, site};
 
 /// A time is much longer than another from this factor on.

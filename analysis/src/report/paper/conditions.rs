@@ -9,12 +9,14 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::op::SEND;
-use crate::lists::{distinct, listed};
+use crate::lists::distinct;
+use crate::prose::listed;
+use crate::report::context::{Context, MAIN_CLUSTER_SIZE};
 use crate::report::document::doubts;
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::{floor, places};
+use crate::report::wording::captions::excluded_runs_note;
 use crate::report::wording::cells;
-use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, excluded_runs_note};
 
 /// The settings that add a delay, each with the resource that it slows down.
 const DELAYS: [(Setting, &str); 2] = [(Setting::Rtt, "network"), (Setting::SyncTime, "disk")];

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use crate::input::head::head;
 use crate::report::document::Figure;
 use crate::report::output::own_files;
 use crate::{AnalysisError, io_failure};
@@ -90,5 +91,5 @@ fn is_generated(path: &Path) -> bool {
 }
 
 fn has_header(path: &Path) -> bool {
-    own_files::head(path).is_some_and(|head| head.starts_with(HEADER.trim_end()))
+    head(path).is_some_and(|head| head.starts_with(HEADER.trim_end()))
 }

@@ -2,7 +2,7 @@
 //! report's table, which may have further columns.
 
 use super::generated::GeneratedFile;
-use crate::report::own::OwnReport;
+use crate::report::single_experiment::OwnReport;
 
 pub(super) fn append(files: &mut [GeneratedFile], reports: &[OwnReport]) {
     for report in reports {

@@ -6,12 +6,12 @@ use super::workloads::chat_first;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::run::{P50, P90, P99};
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, OutputKind, Table, TableId};
 use crate::report::sections::results::latency::{generator_delay, latency_sentence};
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{self, delivery, floor};
 use crate::report::wording::cells;
-use crate::report::wording::context::Context;
 use crate::report::wording::notes;
 use crate::report::wording::phrases::mix;
 

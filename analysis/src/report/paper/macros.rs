@@ -13,11 +13,11 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::data::Data;
 use crate::input::system::Subject;
-use crate::lists::{capitalized, join_non_empty};
+use crate::prose::{capitalized, join_non_empty};
+use crate::report::context::Context;
 use crate::report::output::table::latex::escape::escape;
 use crate::report::sections::results::{actors, places};
 use crate::report::sections::sweep_figures;
-use crate::report::wording::context::Context;
 use crate::report::wording::site;
 
 fn define(name: &str, text: &str) -> String {

@@ -8,15 +8,16 @@ use super::latex::{list, paragraph, prose};
 use super::workloads;
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
-use crate::lists::{grouped_by, listed, present, span};
+use crate::lists::{grouped_by, present};
 use crate::number::sig3;
+use crate::prose::{listed, span};
+use crate::report::context::Context;
 use crate::report::document::{Block, Cell, Table, TableId, Text};
 use crate::report::sections::finding::Form;
 use crate::report::sections::results::systems;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::{threats, warnings};
 use crate::report::wording::audience::Audience;
-use crate::report::wording::context::Context;
 use crate::report::wording::hosts::{self, describe_cpu};
 
 /// Returns the threats to validity, and then the warnings without their references to a report. Of

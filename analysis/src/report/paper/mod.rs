@@ -37,17 +37,18 @@ use telegraft_formats::results::Percentile;
 
 use crate::input::arguments::Arguments;
 use crate::input::data::Data;
-use crate::lists::{capitalized, present, text_if};
+use crate::lists::present;
+use crate::prose::{capitalized, text_if};
+use crate::report::context::Context;
 use crate::report::outline::names::Name;
 use crate::report::outline::{Entry, Outline, Part, PartReport};
 use crate::report::output::table::latex::escape::escape;
 use crate::report::output::values::{self, Values};
-use crate::report::own::OwnReport;
 use crate::report::sections::finding::Form;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary;
+use crate::report::single_experiment::OwnReport;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
-use crate::report::wording::context::Context;
 use crate::{AnalysisError, io_failure};
 use author::{AuthorFiles, Manuscript};
 use experiments::subsection::{self, Experiment};
@@ -250,7 +251,8 @@ fn numbers(
             experiment.list_macros(values);
         }
     }
-    values::file(whole, &all, own_reports)
+    let keyed: Vec<_> = own_reports.iter().map(OwnReport::keyed).collect();
+    values::file(whole, &all, &keyed)
 }
 
 fn texts_and_plots(

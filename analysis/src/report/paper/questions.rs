@@ -10,7 +10,9 @@ use super::{Results, conclusions, conditions, latency, replicas, saturation, spe
 use crate::groups::group::Group;
 use crate::input::data::Data;
 use crate::input::system::Subject;
-use crate::lists::{join_non_empty, listed, present, text_if};
+use crate::lists::present;
+use crate::prose::{join_non_empty, listed, text_if};
+use crate::report::context::Context;
 use crate::report::document::{Document, Figure, Table, TableId, Text};
 use crate::report::sections::answers::Question;
 use crate::report::sections::finding::Form;
@@ -22,7 +24,6 @@ use crate::report::sections::results::{
 use crate::report::sections::summary::{self, Fact, Label, Summary};
 use crate::report::sections::{over_time, own_program, sweep_figures, topics};
 use crate::report::wording::audience::Audience;
-use crate::report::wording::context::Context;
 use crate::report::wording::{caveats, english, phrases, site};
 
 const NO_STRESS: &str =

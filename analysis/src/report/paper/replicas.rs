@@ -3,12 +3,14 @@
 use telegraft_formats::settings::Setting;
 
 use crate::groups::differences::differ_only_in_replicas;
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference_despite_quorum;
 use crate::input::run::{P50, P99};
-use crate::lists::{grouped_by, text_if};
+use crate::lists::grouped_by;
 use crate::number::Number;
+use crate::prose::text_if;
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId, explanations};
 use crate::report::sections::results::replica_costs::change_text;
 use crate::report::sections::results::replicas::{
@@ -16,8 +18,7 @@ use crate::report::sections::results::replicas::{
 };
 use crate::report::sections::results::sharing::leader_cpu_us_per_op;
 use crate::report::wording::cells;
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{self, main_op, share_of_sends};
+use crate::report::wording::phrases::{self, share_of_sends};
 
 const CAPTION: &str = "*Ratio*: throughput relative to the row above. *Change*: throughput compared \
     with the smallest cluster. Both come from paired trials.";

@@ -6,10 +6,10 @@ use super::author::{AuthorFiles, Role};
 use super::conclusions;
 use crate::input::data::Data;
 use crate::input::precedence;
+use crate::report::context::Context;
 use crate::report::outline::{Entry, Outline, Part};
 use crate::report::sections::results::sweep;
 use crate::report::sections::results::versions::Versions;
-use crate::report::wording::context::Context;
 
 /// Returns the experiment that answers the paper's questions, if one does.
 pub(super) fn answering(outline: &Outline) -> Option<&Entry> {

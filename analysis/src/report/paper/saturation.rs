@@ -2,16 +2,17 @@
 
 use super::latency::answer_notes;
 use super::speed::{clients, median};
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference};
-use crate::lists::{grouped_by, listed};
+use crate::lists::grouped_by;
 use crate::number::count;
+use crate::prose::listed;
+use crate::report::context::{Context, MAIN_CLUSTER_SIZE};
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::sweep_figures;
-use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE};
 use crate::report::wording::effects::change::MetricChange;
-use crate::report::wording::phrases::{self, main_op};
+use crate::report::wording::phrases;
 
 const NOT_TESTED: &str =
     "These results have too few client counts to show whether throughput saturates.";

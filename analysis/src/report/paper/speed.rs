@@ -4,15 +4,15 @@ use telegraft_formats::settings::Setting;
 
 use super::latency::answer_notes;
 use super::workloads::{chat_first, mostly};
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::input::run::P50;
 use crate::lists::present;
 use crate::number::sig3;
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, estimate};
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{self, main_op, mix, replicas};
+use crate::report::wording::phrases::{self, mix, replicas};
 
 const CAPTION: &str = "All clients run in a closed loop.";
 

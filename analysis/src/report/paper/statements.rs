@@ -1,7 +1,8 @@
 //! Joins the results of an abstract into prose. It has each sentence once, and one sentence on all
 //! disturbances.
 
-use crate::lists::{distinct, grouped_by, listed, uncapitalized};
+use crate::lists::{distinct, grouped_by};
+use crate::prose::{listed, uncapitalized};
 use crate::report::sections::finding::Finding;
 
 /// One result of an abstract.

@@ -6,11 +6,12 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::number::sig3;
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::results::replica_costs::change_text;
 use crate::report::sections::results::replicas::{curves, effect, sizes_of};
+use crate::report::wording::captions::kind_of_trials;
 use crate::report::wording::cells;
-use crate::report::wording::context::{Context, kind_of_trials};
 use crate::report::wording::phrases::share_of_sends;
 
 const COLUMNS: [Column; 7] = [

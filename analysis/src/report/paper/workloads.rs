@@ -6,10 +6,11 @@ use telegraft_formats::workload::{Sizes, Workload};
 
 use crate::groups::group::Group;
 use crate::input::op::ALL;
-use crate::lists::{distinct, grouped_by, join_non_empty, listed, span};
+use crate::lists::{distinct, grouped_by};
 use crate::number::all_digits;
+use crate::prose::{join_non_empty, listed, span};
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Role, Table, Text};
-use crate::report::wording::context::Context;
 use crate::report::wording::load::replay;
 use crate::report::wording::phrases::{self, plural, share_of, share_of_sends, transport};
 use crate::report::wording::{english, workload_keys};

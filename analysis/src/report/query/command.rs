@@ -4,7 +4,7 @@ use telegraft_formats::home;
 
 use super::dataset::as_argument;
 use super::{Filter, PlotLayout, Query, TableLayout};
-use crate::lists::{join_non_empty, text_if};
+use crate::prose::{join_non_empty, text_if};
 
 /// Quotes a word for a shell, unless that is unnecessary. The crate `shlex` would quote every
 /// `replicas=3,5` too, and these commands are there to be read.

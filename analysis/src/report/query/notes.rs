@@ -7,12 +7,13 @@ use super::selection::Selection;
 use crate::groups::distortion::Distortion;
 use crate::groups::metric::Metric;
 use crate::input::op::{ALL, Op, delivery};
-use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if, up_to};
+use crate::lists::{distinct, grouped_by};
+use crate::prose::{capitalized, join_non_empty, listed, text_if, up_to};
 use crate::report::document::doubts::BASELINE;
 use crate::report::document::text::one_line;
 use crate::report::document::{Doubt, RowFacts, Shown, Text};
 use crate::report::wording::description::Scope;
-use crate::report::wording::phrases::{capitalized, plural};
+use crate::report::wording::phrases::plural;
 
 /// The most rows that a note names.
 const MAX_NAMED: usize = 6;

@@ -6,7 +6,8 @@ use telegraft_formats::settings::Setting;
 
 use super::dataset::{Dimension, DimensionKind, Flag, MetricInfo, Reading, Row};
 use super::selection::Selection;
-use crate::lists::{distinct, grouped_by, listed};
+use crate::lists::{distinct, grouped_by};
+use crate::prose::listed;
 use crate::report::document::Text;
 
 /// The dimension of `--relative-to`, and the rows that have its value.

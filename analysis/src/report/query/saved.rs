@@ -4,8 +4,8 @@
 use std::path::Path;
 
 use super::TableFormat;
+use crate::input::head::head;
 use crate::plots::SVG_CLASS;
-use crate::report::output::own_files::head;
 
 const MARK: &str = "Written by `telegraft table`.";
 

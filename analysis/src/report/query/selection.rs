@@ -13,7 +13,8 @@ use super::{Filter, Query, QueryError};
 use crate::groups::key::Key;
 use crate::groups::withheld::Withheld;
 use crate::input::op::Op;
-use crate::lists::{distinct, grouped_by, listed};
+use crate::lists::{distinct, grouped_by};
+use crate::prose::listed;
 use crate::report::document::text::wrap;
 use crate::report::wording::phrases::pluralize;
 

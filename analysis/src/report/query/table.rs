@@ -7,13 +7,12 @@ use super::renames::{Rename, Renames};
 use super::selection::Selection;
 use super::{QueryError, notes};
 use crate::groups::distortion::Distortion;
-use crate::lists::{join_non_empty, listed, text_if};
 use crate::number::Number;
+use crate::prose::{capitalized, join_non_empty, listed, text_if};
 use crate::report::document::text::one_line;
 use crate::report::document::{
     Cell, Column, ColumnKind, OutputKind, Table, Text, are_unknown, doubts, key_with,
 };
-use crate::report::wording::phrases::capitalized;
 use crate::report::wording::{cells, machine};
 
 /// The options of `telegraft table`.

@@ -13,12 +13,13 @@ use crate::groups::group::Group;
 use crate::groups::stalls::{Stall, stalls};
 use crate::groups::steady_state;
 use crate::input::run::Run;
-use crate::lists::{distinct, join_non_empty, listed, text_if};
+use crate::lists::distinct;
 use crate::number::{sig3, signed_percent};
+use crate::prose::{capitalized, join_non_empty, listed, some_of, text_if};
+use crate::report::context::Context;
 use crate::report::wording::audience::Audience;
 use crate::report::wording::caveats::workload_and_load;
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{capitalized, pluralize, some_of};
+use crate::report::wording::phrases::pluralize;
 
 /// A warning names up to this many configurations. Above that, it names only their workloads.
 const MAX_CONFIGURATIONS: usize = 2;

@@ -3,19 +3,18 @@
 use super::results::{latency, stages};
 use super::sweep_figures;
 use crate::groups::differences::differ_only_in_replicas;
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::groups::metric::Metric;
 use crate::input::run::Run;
 use crate::lists::even_chunks;
 use crate::plots::sweep::Point;
 use crate::plots::{self, MAX_LINES, Plot, marked_label};
+use crate::report::context::{Context, by_workload};
 use crate::report::document::{Block, Figure, OutputKind, Section, Text};
 use crate::report::wording::cells::{doubts, heading, ms};
 use crate::report::wording::colours;
-use crate::report::wording::context::{Context, by_workload};
 use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::notes;
-use crate::report::wording::phrases::main_op;
 
 /// The maximum number of workloads with a plot of percentiles.
 const MAX_PERCENTILE_PLOTS: usize = 8;

@@ -4,9 +4,9 @@ use telegraft_formats::results::{GeneratorRow, LatencyUs};
 
 use crate::input::run::ascending;
 use crate::lists::grouped_by;
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{latency, ms};
-use crate::report::wording::context::Context;
 use crate::stats;
 
 const CAPTION: &str = "\

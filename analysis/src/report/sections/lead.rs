@@ -12,9 +12,10 @@ use super::warnings;
 use crate::groups::group::Group;
 use crate::input::stress::StressOutcome;
 use crate::input::system::is_default;
-use crate::lists::{distinct, listed};
+use crate::lists::distinct;
+use crate::prose::listed;
+use crate::report::context::Context;
 use crate::report::document::{Block, Figure, Link, OPEN_PLOTS, Section, TableId, Text};
-use crate::report::wording::context::Context;
 use crate::report::wording::description::title;
 use crate::report::wording::phrases::pluralize;
 

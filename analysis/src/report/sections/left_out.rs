@@ -6,8 +6,9 @@ use std::fmt;
 use super::summary;
 use crate::groups::differences::changed;
 use crate::groups::group::Group;
-use crate::lists::{distinct, listed};
-use crate::report::wording::context::Context;
+use crate::lists::distinct;
+use crate::prose::listed;
+use crate::report::context::Context;
 use crate::report::wording::phrases::pluralize;
 
 /// The most configurations that are named.

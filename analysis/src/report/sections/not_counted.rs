@@ -8,14 +8,13 @@ use crate::groups::group::Group;
 use crate::groups::settings::CLOSED;
 use crate::input::op::ALL;
 use crate::input::run::{P50, P99, Run, missed, recorded_percentile};
-use crate::lists::text_if;
+use crate::prose::{capitalized, text_if};
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{invalid_reason, latency};
-use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::notes;
-use crate::report::wording::phrases::capitalized;
 
 const CAPTION: &str = "\
 These runs are invalid. Unless the last column says that a run is included, other tables use only its elections and, \

@@ -2,15 +2,15 @@
 
 use telegraft_formats::results::RunRow;
 
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::groups::metric::Metric;
 use crate::input::run::{P50, P95, P99, missed, sum};
 use crate::input::system::is_default;
 use crate::number::Number;
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, invalid_reason_in_words};
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{main_op, pluralize};
+use crate::report::wording::phrases::pluralize;
 use crate::report::wording::{notes, trials};
 
 /// The published results, with their sources.

@@ -12,14 +12,15 @@ use crate::groups::metric::Metric;
 use crate::input::cluster::LagSample;
 use crate::input::drawn_runs::median_trial;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, present, text_if};
+use crate::lists::{distinct, grouped_by, present};
 use crate::plots::timeline::{Quantity, TimelinePlot};
 use crate::plots::{self, Colour, Heading, MAX_LINES};
+use crate::prose::text_if;
+use crate::report::context::Context;
 use crate::report::document::{Figure, OutputKind, Text};
 use crate::report::query::plot::seconds::{is_short, marks, series};
 use crate::report::wording::cells::{heading, run_name};
 use crate::report::wording::colours;
-use crate::report::wording::context::Context;
 use crate::report::wording::notes;
 
 /// The maximum number of runs that are plotted over time. Each has two plots.

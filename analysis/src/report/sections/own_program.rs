@@ -11,12 +11,13 @@ use crate::groups::group::{Group, MIN_DURABLE_FLUSHES};
 use crate::input::op::SEND;
 use crate::input::run::P50;
 use crate::input::system::has_system_file;
-use crate::lists::{distinct, listed, span, text_if};
+use crate::lists::distinct;
 use crate::number::{all_digits, sig3, spread};
+use crate::prose::{listed, span, text_if};
+use crate::report::context::Context;
 use crate::report::wording::audience::Audience;
 use crate::report::wording::caveats::{median, waits_for_ack};
 use crate::report::wording::cells::response_ms;
-use crate::report::wording::context::Context;
 use crate::report::wording::{phrases, site};
 
 /// With this many clients, enough sends are pending for a group commit.

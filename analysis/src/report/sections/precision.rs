@@ -6,12 +6,12 @@ use telegraft_formats::results::RunVerdict;
 use telegraft_formats::suite::{MOST_ROUNDS, precision_of};
 
 use super::results::{replicas, settings, systems};
-use crate::groups::group::{Group, ceiling};
+use crate::groups::group::{Group, ceiling, main_op};
 use crate::groups::pairing::difference;
 use crate::input::data::Data;
 use crate::number::{all_digits, percent_off};
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{main_op, pluralize};
+use crate::report::context::Context;
+use crate::report::wording::phrases::pluralize;
 
 /// Returns half the width of the widest 95 % interval that `bench --precision` narrows, as a
 /// fraction. It is infinite if a row has no interval, and `None` if no trial is valid.

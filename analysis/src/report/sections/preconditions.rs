@@ -8,7 +8,7 @@ use telegraft_formats::settings::Setting::{self, *};
 
 use crate::groups::faults;
 use crate::groups::group::Group;
-use crate::report::wording::context::Context;
+use crate::report::context::Context;
 
 /// What the clients send, and how. Every claim allows these settings.
 const REQUESTS: &[Setting] = &[

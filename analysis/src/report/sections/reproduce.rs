@@ -3,11 +3,12 @@
 use crate::input::data::Source;
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
-use crate::lists::{distinct, grouped_by, text_if};
+use crate::lists::{distinct, grouped_by};
 use crate::number::rounded_seconds;
+use crate::prose::text_if;
+use crate::report::context::Context;
 use crate::report::document::text::one_line;
 use crate::report::document::{Block, Section, Text};
-use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 
 /// Returns the commands, and each distinct suite with the directories that use it.

@@ -10,11 +10,11 @@ use crate::groups::faults::has_unplanned_election;
 use crate::input::failed_requests::{FailedRequests, RequestFailure};
 use crate::input::run::{Run, sum};
 use crate::input::system::{has_system_file, is_default};
-use crate::lists::{distinct, join_non_empty, listed};
+use crate::lists::distinct;
 use crate::number::count;
+use crate::prose::{join_non_empty, listed, some_of};
+use crate::report::context::Context;
 use crate::report::wording::audience::Audience;
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::some_of;
 use crate::report::wording::site;
 
 /// A run gets a warning from this many retries on, if they are also this share of its requests.

@@ -7,9 +7,9 @@ use crate::groups::cpu;
 use crate::groups::limit::{Limit, limit, limiting_host};
 use crate::input::data::Data;
 use crate::input::run::{Run, non_default_values};
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId, Text, UNKNOWN, are_unknown};
 use crate::report::wording::cells::{ms, run_name};
-use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
 
 const RUNS_CAPTION: &str = "\

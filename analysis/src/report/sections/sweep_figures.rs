@@ -7,18 +7,19 @@ use super::results::sweep::command_paths;
 use super::results::{latency, sharing, transports};
 use crate::groups::differences::{added_points, differ_only_in_replicas};
 use crate::groups::faults::fault_free;
-use crate::groups::group::{Group, ceiling};
+use crate::groups::group::{Group, ceiling, main_op};
 use crate::groups::key::Key;
 use crate::groups::metric::{self, Metric};
 use crate::lists::distinct;
 use crate::plots::Heading;
 use crate::plots::sweep::{self, Point};
+use crate::prose::capitalized;
+use crate::report::context::Context;
+use crate::report::context::varied::Varied;
 use crate::report::document::{Figure, Text};
 use crate::report::query::{PlotLayout, QueryError, Results, View};
 use crate::report::wording::cells::{estimate_in_plot, heading, numbered};
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{self, main_op};
-use crate::report::wording::varied::Varied;
+use crate::report::wording::phrases;
 
 pub(super) const LATENCY: &[Metric] = &[Metric::P50, Metric::P99];
 
@@ -184,7 +185,7 @@ fn heading_by_setting(metric: Metric, setting: Setting) -> Heading {
         Metric::Response(_) => "Response time".to_owned(),
         Metric::ElectionTime => "Median election time".to_owned(),
         Metric::DeliveryLatency => "Median delivery latency".to_owned(),
-        metric => phrases::capitalized(&metric.header()),
+        metric => capitalized(&metric.header()),
     };
     let title = match setting {
         Setting::Rtt => format!("{subject} by added RTT"),

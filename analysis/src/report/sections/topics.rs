@@ -13,10 +13,10 @@ use super::results::{
 use super::{figures, finding, original, over_time, runs, sweep_figures};
 use crate::groups::metric::Metric;
 use crate::lists::distinct;
+use crate::prose::capitalized;
+use crate::report::context::Context;
+use crate::report::context::varied::Varied;
 use crate::report::document::{Block, Figure, Section, Text};
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::capitalized;
-use crate::report::wording::varied::Varied;
 
 /// A question of a report. It has a section if the results say anything about it.
 struct Topic {

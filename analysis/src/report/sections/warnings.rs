@@ -13,13 +13,14 @@ use crate::groups::limit::is_capped_by_disk;
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::stress::StressOutcome;
-use crate::lists::{distinct, listed};
+use crate::lists::distinct;
+use crate::prose::{capitalized, listed, some_of};
+use crate::report::context::Context;
 use crate::report::document::Text;
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{has_many_excluded, invalid_reason_in_words, is_excluded};
-use crate::report::wording::context::Context;
 use crate::report::wording::minor_flaws;
-use crate::report::wording::phrases::{self, some_of};
+use crate::report::wording::phrases;
 
 /// Finding the leader delays every fault a little. A longer delay than this gets a warning.
 const MAX_FAULT_DELAY_S: f64 = 0.25;
@@ -61,7 +62,7 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     warnings.extend(late_faults(context, audience));
     warnings.extend(unplanned_elections(runs, audience));
     if let Some(text) = mixed_throughput_rules_warning(runs.iter()) {
-        warnings.push(phrases::capitalized(&text) + ".");
+        warnings.push(capitalized(&text) + ".");
     }
     warnings.extend(runs.iter().filter_map(|run| missing_shards(run, audience)));
     warnings.extend(interruptions(runs));
@@ -89,7 +90,7 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
             Audience::User => audience.reference("see “Valid and invalid runs”"),
             Audience::Examiner => format!(" ({})", distinct(reasons).join("; ")),
         };
-        let runs = phrases::capitalized(&some_of(invalid, total, "run"));
+        let runs = capitalized(&some_of(invalid, total, "run"));
         warnings.push(format!("{runs} {verb} {state}{details}."));
     }
     warnings.extend(runs.iter().filter_map(staggered_shards));
@@ -118,7 +119,7 @@ fn above_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
         } else {
             some_of(tmpfs_runs, total, "run")
         };
-        let runs = phrases::capitalized(&runs);
+        let runs = capitalized(&runs);
         let their = if tmpfs_runs == 1 { "its" } else { "their" };
         warnings.push(format!(
             "{runs} kept {their} logs in memory (tmpfs), which gives no durability."
@@ -180,8 +181,7 @@ pub(super) fn advice(
 
 /// Warns of suites that ended early, and of programs that changed during their suite.
 fn suite_history(data: &Data, audience: Audience) -> Vec<String> {
-    let sentence =
-        |clause: String, advice| phrases::capitalized(&clause) + "." + &audience.advice(advice);
+    let sentence = |clause: String, advice| capitalized(&clause) + "." + &audience.advice(advice);
     let mut warnings = Vec::new();
     for clause in data.missing_runs() {
         warnings.push(sentence(
@@ -202,7 +202,7 @@ fn interruptions(runs: &[Run]) -> Option<String> {
         1 => "was interrupted, and is invalid",
         _ => "were interrupted, and are invalid",
     };
-    let runs = phrases::capitalized(&some_of(count, runs.len(), "run"));
+    let runs = capitalized(&some_of(count, runs.len(), "run"));
     Some(format!("{runs} {predicate}."))
 }
 
@@ -234,7 +234,7 @@ pub(crate) fn draft(context: &Context<'_>) -> Option<String> {
 pub(super) fn under_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let imprecise = precision::shortfalls(context.data).into_iter();
     let mut warnings: Vec<_> = imprecise
-        .map(|shortfall| phrases::capitalized(&shortfall.text) + ".")
+        .map(|shortfall| capitalized(&shortfall.text) + ".")
         .collect();
     warnings.extend(slos::warning(context, audience));
     warnings.extend(minor_flaws::warnings(&context.data.runs));

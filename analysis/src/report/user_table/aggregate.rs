@@ -7,7 +7,7 @@ use super::figures::{MetricNames, latency_names};
 use super::request_notes::TIME_ADVICE;
 use super::tables::{setting_cell, setting_column};
 use super::{marks, notes, throughput_notes};
-use crate::lists::{join_non_empty, text_if};
+use crate::prose::{join_non_empty, text_if};
 use crate::report::document::{Cell, Column, Doubt, Table, TableId, Text};
 use crate::report::query::dataset::without_interval;
 use crate::report::wording::units::Units;

@@ -10,8 +10,8 @@ use super::figures::{
 use super::{marks, notes, request_notes, throughput_notes};
 use crate::groups::distortion::Distortion;
 use crate::groups::metric::parse_percentile;
-use crate::lists::{join_non_empty, span, text_if};
 use crate::number::all_digits;
+use crate::prose::{join_non_empty, span, text_if};
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
 use crate::report::query::Filter;

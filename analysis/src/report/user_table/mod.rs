@@ -20,6 +20,7 @@ use telegraft_import::{Choices, RowCounts, RunTable};
 use crate::AnalysisError;
 use crate::groups::distortion::Distortion;
 use crate::input::arguments::Arguments;
+use crate::input::head::head;
 use crate::input::locate::unreadable;
 use crate::lists::{distinct, grouped_by};
 use crate::report::document::text::shortened;
@@ -99,7 +100,7 @@ pub(crate) fn read(words: &[PathBuf], choices: &Choices) -> Result<RunTable, Ana
 
 /// Whether the rows of a table are named like those of pandas' `describe()`.
 fn is_pandas_summary(path: &Path) -> bool {
-    let head = own_files::head(path).unwrap_or_default();
+    let head = head(path).unwrap_or_default();
     let first_cells = head
         .lines()
         .filter_map(|line| line.split([',', ';', '\t']).next());

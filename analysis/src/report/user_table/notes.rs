@@ -6,8 +6,9 @@ use telegraft_import::{Basis, Column, Flaw, Line, Meaning, RATES_APART, RunTable
 use super::axes::Axis;
 use super::figures::{columns, columns_at, measures, outcome_columns, phrase, varied};
 use super::{marks, request_notes};
-use crate::lists::{distinct, grouped_by, listed, present, text_if};
+use crate::lists::{distinct, grouped_by, present};
 use crate::number::times;
+use crate::prose::{listed, text_if};
 use crate::report::document::Text;
 use crate::report::document::text::shortened;
 use crate::report::wording::phrases::pluralize;

@@ -10,8 +10,8 @@ use telegraft_import::{
 use super::figures::{columns, columns_at, latency_names};
 use super::notes::{MAX_LIST_CHARS, advice, names, quoted_list, settings_clause};
 use super::throughput_notes;
-use crate::lists::{join_non_empty, text_if};
 use crate::number::{Number, all_digits};
+use crate::prose::{join_non_empty, text_if};
 use crate::report::document::Text;
 use crate::report::document::text::shortened;
 use crate::report::wording::phrases::pluralize;

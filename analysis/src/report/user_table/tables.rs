@@ -11,8 +11,8 @@ use super::figures::{
     Measure, columns, columns_at, other_measures, outcome_cell, outcome_measures, setting_name,
 };
 use super::{UserContext, UserDataset, notes};
-use crate::lists::text_if;
 use crate::number::mean;
+use crate::prose::text_if;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 
 const SINGLE_TRIAL_CAPTION: &str =

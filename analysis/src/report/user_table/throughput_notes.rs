@@ -11,8 +11,9 @@ use super::aggregate::ALL_SAMPLERS;
 use super::figures::{columns, phrase, texts, varied};
 use super::notes::names;
 use crate::groups::distortion::Distortion;
-use crate::lists::{grouped_by, join_non_empty, text_if};
+use crate::lists::grouped_by;
 use crate::number::{all_digits, sig3};
+use crate::prose::{join_non_empty, text_if};
 use crate::report::document::Text;
 use crate::report::wording::phrases::pluralize;
 

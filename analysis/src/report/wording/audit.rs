@@ -5,8 +5,9 @@ use telegraft_formats::results::Measurement;
 
 use crate::groups::group::Group;
 use crate::input::run::Run;
-use crate::lists::{distinct, listed};
+use crate::lists::distinct;
 use crate::number::count;
+use crate::prose::listed;
 use crate::report::document::Cell;
 
 /// The result of a configuration's audits, which compare what each replica holds with what was

@@ -5,16 +5,15 @@
 
 use telegraft_formats::results::Measurement;
 
-use super::context::Context;
 use super::{notes, phrases};
 use crate::groups::causes::summarise;
 use crate::groups::faults::fault_free;
 use crate::groups::group::Group;
 use crate::input::run::Run;
-use crate::lists::text_if;
 use crate::number::{count, spread};
+use crate::prose::{some_of, text_if};
+use crate::report::context::Context;
 use crate::report::document::OutputKind;
-use crate::report::wording::phrases::some_of;
 
 /// A replica is far behind if it lacks as many entries as the run had operations in this time.
 const FAR_BEHIND_S: f64 = 0.5;

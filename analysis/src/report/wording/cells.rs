@@ -6,7 +6,6 @@ use std::iter::zip;
 use telegraft_formats::results::{LatencyUs, Percentile, RunVerdict};
 use telegraft_formats::settings::Setting;
 
-use super::context::Context;
 use super::english;
 use crate::groups::distortion::Distortion;
 use crate::groups::group::{Group, PooledLatencies};
@@ -18,6 +17,7 @@ use crate::input::run::{P50, P99, Run, known_us};
 use crate::number::{Number, mean, spread, with_ends_apart_from};
 use crate::plots::sweep::{DrawnEstimate, PointValue};
 use crate::plots::{Heading, Latency};
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Doubt, Table, Text};
 use crate::stats::Estimate;
 

@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 use telegraft_formats::results::{Operation, OrOther};
 use telegraft_formats::workload::Kind;
 
-use super::context::Context;
 use crate::groups::group::Group;
 use crate::input::op::Op;
 use crate::lists::distinct;
 use crate::plots::Colour;
+use crate::report::context::Context;
 
 /// Returns the colour of a group's system: a shade for its number of replicas, or grey for `null`.
 pub(crate) fn of_system(context: &Context<'_>, group: &Group<'_>) -> Colour {
@@ -62,10 +62,10 @@ mod tests {
 
     use crate::input::data::Data;
     use crate::plots::Colour::{Hue, Null};
+    use crate::report::context::Context;
     use crate::report::document::Document;
     use crate::report::sections::compose::compose;
     use crate::report::sections::summary::Summary;
-    use crate::report::wording::context::Context;
 
     fn document(data: &Data) -> Document {
         let context = Context::new(data);

@@ -1,6 +1,6 @@
 //! The verdict on consistency, as a report's headline and as prose.
 
-use super::phrases::capitalized;
+use crate::prose::capitalized;
 use crate::report::document::Text;
 
 /// What audits, stress runs or fault scenarios found.

@@ -10,8 +10,9 @@ use std::iter::zip;
 use self::change::{MetricChange, Values};
 use super::cells;
 use crate::groups::pairing::Change;
-use crate::lists::{distinct, grouped_by, present, text_if};
+use crate::lists::{distinct, grouped_by, present};
 use crate::number::Number;
+use crate::prose::text_if;
 use crate::report::document::{Cell, Column, Doubt, MARK, OutputKind, Shown, Table, TableId, Text};
 use crate::stats::{self, Estimate, LogMean, any_is_significant};
 

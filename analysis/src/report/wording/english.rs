@@ -7,8 +7,7 @@ use telegraft_formats::settings::sites::WORLD;
 
 use super::description::sites::rtt_range;
 use super::load::replay_rate;
-use super::phrases::capitalized;
-use crate::lists::listed;
+use crate::prose::{capitalized, listed};
 
 /// A site name with fewer characters is treated as an abbreviation, and is not capitalized.
 const MIN_SITE_NAME_CHARS: usize = 4;

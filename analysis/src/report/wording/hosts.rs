@@ -9,8 +9,9 @@ use crate::input::data::Data;
 use crate::input::hosts::{first_generator, leader, names};
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
-use crate::lists::{distinct, listed, span, text_if};
+use crate::lists::distinct;
 use crate::number::sig3;
+use crate::prose::{listed, span, text_if};
 use crate::report::document::{Cell, Column, Table, Text};
 
 const CAPTION: &str = "\

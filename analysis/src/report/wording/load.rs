@@ -5,13 +5,14 @@ use telegraft_formats::results::{ArrivalModel, Operation, RunLine};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{Arrival, Kind, printable};
 
-use super::context::Context;
 use crate::groups::group::Group;
 use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::lists::{distinct, join_non_empty, listed, text_if};
+use crate::lists::distinct;
 use crate::number::{Number, all_digits, sig3};
+use crate::prose::{join_non_empty, listed, text_if};
+use crate::report::context::Context;
 use crate::report::document::Rounded;
 
 /// A run that ends this much before its recording has replayed all of it, apart from rounding.

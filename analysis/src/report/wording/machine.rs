@@ -5,8 +5,9 @@ use telegraft_formats::results::Environment;
 use super::hosts::{self, describe_cpu};
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, join_non_empty};
+use crate::lists::{distinct, grouped_by};
 use crate::number::sig3;
+use crate::prose::join_non_empty;
 use crate::report::document::text::one_line;
 
 /// What separates the parts of a line.

@@ -1,9 +1,9 @@
 //! The sentences on invalid runs that the results include.
 
 use super::cells::ms;
-use super::phrases::some_of;
 use crate::input::run::{MinorFlaw, Run};
 use crate::number::sig3;
+use crate::prose::some_of;
 use crate::report::document::{MIN_STEAL, steal_amount};
 
 /// Returns a warning for each kind of flaw among `runs`.

@@ -2,7 +2,8 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `context.rs`, `varied.rs` | the configurations, and which settings were varied |
+//! | `captions.rs` | what tables and plots say about their set-up, trials and excluded runs |
+//! | `labels.rs` | the names that tell configurations apart |
 //! | `phrases.rs`, `english.rs`, `trials.rs`, `audience.rs` | parts of sentences |
 //! | `description/` | what an output says about its experiment |
 //! | `load.rs` | offered rates, replays, think times and polls |
@@ -21,15 +22,16 @@
 
 pub(crate) mod audience;
 pub(crate) mod audit;
+pub(crate) mod captions;
 pub(crate) mod caveats;
 pub(crate) mod cells;
 pub(crate) mod colours;
 pub(crate) mod consistency_verdict;
-pub(crate) mod context;
 pub(crate) mod description;
 pub(crate) mod effects;
 pub(crate) mod english;
 pub(crate) mod hosts;
+pub(crate) mod labels;
 pub(crate) mod load;
 pub(crate) mod machine;
 pub(crate) mod minor_flaws;
@@ -42,5 +44,4 @@ pub(crate) mod site;
 pub(crate) mod slo_misses;
 pub(crate) mod trials;
 pub(crate) mod units;
-pub(crate) mod varied;
 pub(crate) mod workload_keys;

@@ -5,11 +5,11 @@ use telegraft_formats::workload::FaultAction;
 
 use super::caveats::waits_for_ack;
 use super::outages::explaining_timeout_ms;
-use super::varied::Distinctions;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::input::run::Run;
+use crate::report::context::varied::Distinctions;
 use crate::report::document::{Note, OutputKind, RowFacts, Shown, Table};
 
 /// Returns the facts of a group's included trials.

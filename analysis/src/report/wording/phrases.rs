@@ -5,7 +5,6 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{Arrival, Kind, Workload, weight_of};
 
 use super::cells;
-use super::context::Context;
 use super::description::notable_settings;
 pub(crate) use super::english::setting;
 use super::load::{polls_beside_reads, think_time};
@@ -13,9 +12,10 @@ use crate::groups::group::Group;
 use crate::groups::pairing::{Change, Difference};
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{has_native_protocol, is_default, is_null_system};
-pub(crate) use crate::lists::{capitalized, some_of};
-use crate::lists::{distinct, grouped_by, join_non_empty, listed, text_if};
+use crate::lists::{distinct, grouped_by};
 use crate::number::{change_in_words, count, signed_percent, than_or_as};
+use crate::prose::{join_non_empty, listed, text_if};
+use crate::report::context::Context;
 use crate::stats::MIN_TRIALS;
 
 /// How every sentence words [`Change::Small`]. Table cells have the short form, which is the text of
@@ -55,11 +55,6 @@ pub(crate) fn replicas(context: &Context<'_>, group: &Group<'_>) -> String {
         (_, true) => replicas,
         (_, false) => format!("{replicas} of {}", row.system),
     }
-}
-
-/// The operation that represents a group: all operations together, or the only one.
-pub(crate) fn main_op<'a>(group: &Group<'a>) -> &'a Op {
-    group.operations().last().copied().unwrap_or(ALL)
 }
 
 /// Names the settings that a sentence about a group must name, except those in `already_named`.

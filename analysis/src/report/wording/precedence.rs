@@ -5,9 +5,9 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::context::{Context, MAIN_CLUSTER_SIZE};
-use super::varied::is_from_suite_with_main_config;
 use crate::groups::group::Group;
+use crate::report::context::varied::is_from_suite_with_main_config;
+use crate::report::context::{Context, MAIN_CLUSTER_SIZE};
 
 /// The higher one keeps a name.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

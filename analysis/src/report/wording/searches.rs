@@ -9,8 +9,9 @@ use crate::groups::group::Group;
 use crate::groups::id::in_macro;
 use crate::groups::key::Key;
 use crate::groups::search::Capacity;
-use crate::lists::{capitalized, distinct, join_non_empty, listed, span, text_if};
+use crate::lists::distinct;
 use crate::number::{all_digits, percent_off};
+use crate::prose::{capitalized, join_non_empty, listed, span, text_if};
 
 /// The subtitle of a plot has room for the lowest failing rates of this many searches.
 const MAX_RATES_IN_PLOT: usize = 3;

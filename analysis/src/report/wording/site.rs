@@ -6,7 +6,8 @@ use telegraft_formats::settings::Setting;
 use super::phrases::pluralize;
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::lists::{distinct, text_if};
+use crate::lists::distinct;
+use crate::prose::text_if;
 
 /// Whether the generator and the replicas all ran on the local machine.
 pub(crate) fn is_local(run: &Run) -> bool {

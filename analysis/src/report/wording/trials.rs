@@ -2,8 +2,9 @@
 
 use crate::groups::group::Group;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by_fit, listed, span};
+use crate::lists::{distinct, grouped_by_fit};
 use crate::number::all_digits;
+use crate::prose::{listed, span};
 use crate::report::document::Text;
 
 /// The most combinations of trial count and length that a sentence lists separately.

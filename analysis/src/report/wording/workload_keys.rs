@@ -10,11 +10,12 @@ use telegraft_formats::workload::{
     ReadPage, Sizes, Spacing, Stage, Think, Workload,
 };
 
-use super::context::Context;
 use super::phrases::pluralize;
 use crate::groups::group::Group;
-use crate::lists::{listed, present, text_if};
+use crate::lists::present;
 use crate::number::{all_digits, count};
+use crate::prose::{listed, text_if};
+use crate::report::context::Context;
 
 /// Returns a phrase for each such key. There is none if the workload's definition is missing.
 pub(crate) fn phrases(context: &Context<'_>, group: &Group<'_>) -> Vec<String> {

@@ -3,7 +3,7 @@
 use super::*;
 use crate::number::Number;
 use crate::report::document::{Cell, Column, Document, Figure, Section, Table, Text};
-use crate::report::quotable::Quotable;
+use crate::report::write_up_source::Quotable;
 use crate::write_up::content::content;
 
 fn document() -> Document {

@@ -10,7 +10,7 @@ use telegraft_types::say;
 use super::plan::{Plan, runs_of};
 use super::runner::Runner;
 use super::{expected_time, reuse};
-use crate::jobs::generator::Delegation;
+use crate::jobs::delegation::{Work, WorkKind};
 use crate::jobs::pilot::{ExplicitOptions, MIN_TRIALS, Settling, at_least, catch_up_operations};
 use crate::jobs::run::{PlannedRun, RunError, as_closed_loop};
 use crate::jobs::{JobContext, JobError};
@@ -87,6 +87,10 @@ pub(in crate::jobs) struct PilotList {
     /// Whether a program that ramps up slowly will get a preheat, and so needs no further pilot.
     may_preheat: bool,
     installed: Vec<Installed>,
+}
+
+impl Work for PilotList {
+    const KIND: WorkKind = WorkKind::Pilots;
 }
 
 /// How a configuration reaches a steady state.
@@ -178,8 +182,7 @@ pub(super) async fn calibrate(
     let pilot_results: PilotResults = if list.ids.is_empty() {
         PilotResults::new()
     } else if context.has_generator() {
-        let work = Delegation::Pilots(list);
-        context.delegate(work, Some(&plan.suite)).await?
+        context.delegate(list, Some(&plan.suite)).await?
     } else {
         list.execute_locally(&plan.suite, &runs, context).await?
     };

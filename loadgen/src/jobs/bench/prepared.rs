@@ -18,7 +18,7 @@ use super::plan::{Plan, runs_of};
 use super::reuse::{self, Reuse};
 use super::runner::Runner;
 use super::{Job, SuiteTotals, stress};
-use crate::jobs::generator::Delegation;
+use crate::jobs::delegation::{Work, WorkKind};
 use crate::jobs::run::{PlannedRun, RunResult};
 use crate::jobs::stress::StressRun;
 use crate::jobs::{JobContext, JobError, Progress, RunDurations};
@@ -55,6 +55,10 @@ pub(in crate::jobs) struct RunList {
     writes_samples: bool,
     /// The preheat, if runs share clusters.
     preheat: Option<Duration>,
+}
+
+impl Work for RunList {
+    const KIND: WorkKind = WorkKind::Bench;
 }
 
 /// The progress of a suite towards `--precision`.
@@ -301,9 +305,7 @@ impl RunList {
             self.record = Some(RECORDING.into());
             self.record_destination = Some(file.display().to_string());
         }
-        let totals: SuiteTotals = context
-            .delegate(Delegation::Bench(self), Some(suite))
-            .await?;
+        let totals: SuiteTotals = context.delegate(self, Some(suite)).await?;
         let downloaded = context.results.path().join(RECORDING);
         if let Some(file) = destination
             && downloaded.exists()

@@ -28,13 +28,14 @@ use crate::check::interface::PeerLinks;
 use crate::hosts::overview::{PlannedCluster, warn_of_timeouts};
 use crate::hosts::programs::Upload;
 use crate::jobs::bench::runner::Runner;
+use crate::jobs::delegation::{Work, WorkKind};
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE, SERVER_RESERVE};
 use crate::jobs::load::{check_delivery_support, single_run_suite};
 use crate::jobs::machines::ClusterNeeds;
 use crate::jobs::pilot::ExplicitOptions;
 use crate::jobs::run::{PlannedRun, generators};
 use crate::jobs::{
-    JobContext, JobError, Machines, Progress, SearchError, generator, result_dir, system_files,
+    JobContext, JobError, Machines, Progress, SearchError, result_dir, system_files,
 };
 
 /// The default length of a probe, without its warm-up.
@@ -415,10 +416,7 @@ impl SearchConfiguration {
                 task.search(suite, ProbeCluster::Running(cluster), context)
                     .await
             }
-            None if context.has_generator() => {
-                let task = generator::Delegation::FindMax(task);
-                context.delegate(task, Some(&suite)).await
-            }
+            None if context.has_generator() => context.delegate(task, Some(&suite)).await,
             None => task.execute(suite, context).await,
         };
         // If the data of a probe was kept, the directory is not empty and stays.
@@ -459,6 +457,10 @@ pub(in crate::jobs) struct SearchTask {
     /// The number of replicas; 0 for the null system.
     replicas: usize,
     log: ProbeLog,
+}
+
+impl Work for SearchTask {
+    const KIND: WorkKind = WorkKind::FindMax;
 }
 
 impl SearchTask {

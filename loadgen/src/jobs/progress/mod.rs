@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 use status::Status;
+pub(super) use status::latency_text;
 pub(super) use status::time_remaining_text;
 use telegraft_generator::engine::collect::Tick;
 use telegraft_generator::engine::recorder::Window;

@@ -11,7 +11,6 @@ use telegraft_formats::workload::counted;
 use telegraft_generator::engine::collect::Tick;
 
 use crate::jobs::RunDurations;
-use crate::jobs::run::latency_text;
 
 /// The estimate, until one run has been measured, of what a run takes besides its load: starting
 /// the cluster, setting up, the audit.
@@ -245,6 +244,15 @@ fn planned_load(lengths: RunDurations) -> Option<Duration> {
 pub(in crate::jobs) fn time_remaining_text(left: Duration) -> String {
     let seconds = left.as_secs_f64().round() as u64;
     format!("{}:{:02} left", seconds / 60, seconds % 60)
+}
+
+/// Returns a latency as text in milliseconds.
+pub(in crate::jobs) fn latency_text(latency: LatencyUs) -> String {
+    match latency {
+        LatencyUs::Known(us) => format!("{:.2} ms", us as f64 / 1e3),
+        LatencyUs::BeyondTimeout => ">timeout".to_owned(),
+        LatencyUs::None => "-".to_owned(),
+    }
 }
 
 #[cfg(test)]

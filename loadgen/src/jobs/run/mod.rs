@@ -47,7 +47,6 @@ use measured::ClientRecord;
 pub(crate) use measured::acknowledged;
 pub use measured::{Audited, ClusterFacts, GeneratorTotals, Loaded, Measured};
 pub use planned::{PlannedRun, SharedClusterRun};
-pub use summary::latency_text;
 pub(crate) use summary::summary;
 use telegraft_formats::results::{ResultDir, ResultsError, RunLine};
 use telegraft_formats::suite::RunSettings;

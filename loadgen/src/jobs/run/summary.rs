@@ -8,6 +8,7 @@ use telegraft_generator::audit;
 use super::outage::Outage;
 use super::verdict::sum_of_kinds;
 use super::{Audited, Flaw, Judgement, Measured, Run, RunResult, elections};
+use crate::jobs::progress::latency_text;
 
 /// Returns the results of a run in one line.
 pub(crate) fn summary(run: &Run, result: &RunResult) -> String {
@@ -140,14 +141,5 @@ fn audit_text(cluster_size: usize, verdict: &audit::Verdict) -> String {
             format!("ok on {replicas} of {cluster_size} replicas")
         }
         verdict => verdict.text(),
-    }
-}
-
-/// Returns a latency as text in milliseconds.
-pub fn latency_text(latency: LatencyUs) -> String {
-    match latency {
-        LatencyUs::Known(us) => format!("{:.2} ms", us as f64 / 1e3),
-        LatencyUs::BeyondTimeout => ">timeout".to_owned(),
-        LatencyUs::None => "-".to_owned(),
     }
 }

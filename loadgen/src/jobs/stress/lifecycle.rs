@@ -19,7 +19,8 @@ use super::progress::StressProgress;
 use super::summary::KeptDirectories;
 use super::verdict::{self, RunFacts};
 use super::{Job, StressError, StressResult, files, rows, summary};
-use crate::jobs::{JobContext, JobError, generator};
+use crate::jobs::delegation::{Work, WorkKind};
+use crate::jobs::{JobContext, JobError};
 use crate::launch::pauses::Pauses;
 
 /// A run whose result directory is prepared. The generator's host derives the same [`Plan`] from
@@ -31,6 +32,10 @@ pub(in crate::jobs) struct StressRun {
     pub(in crate::jobs) system: String,
     job: Job,
     on_hosts: Option<OnHosts>,
+}
+
+impl Work for StressRun {
+    const KIND: WorkKind = WorkKind::Stress;
 }
 
 impl StressRun {
@@ -82,10 +87,7 @@ pub(super) async fn run(plan: Plan, mut context: JobContext) -> Result<StressRes
     let outcome = if context.has_generator() {
         let history = files::history(&plan, &context.results);
         let work = StressRun::from_plan(plan);
-        match context
-            .delegate(generator::Delegation::Stress(Box::new(work)), None)
-            .await
-        {
+        match context.delegate(work, None).await {
             Err(_) if context.stop.is_stopped() => Err(StressError::interrupted(history)),
             other => other.map_err(StressError::from),
         }

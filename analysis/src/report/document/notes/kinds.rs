@@ -8,8 +8,9 @@ use crate::groups::metric::Metric;
 use crate::input::faults::LateOutage;
 use crate::input::faults::maintenance::{OLD_JOIN_PAUSES_MS, SHORT_JOIN_S};
 use crate::input::run::P99;
-use crate::lists::{distinct, grouped_by, join_non_empty, listed, some_of, span, text_if};
+use crate::lists::{distinct, grouped_by};
 use crate::number::{count, sig3};
+use crate::prose::{join_non_empty, listed, some_of, span, text_if};
 
 /// CPU steal needs a note from this fraction on: twice the share of the operations above the p99.
 pub(crate) const MIN_STEAL: f64 = 0.02;

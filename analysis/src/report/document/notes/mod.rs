@@ -12,7 +12,7 @@ use strum::VariantArray;
 
 use super::{Table, Text};
 use crate::groups::metric::Metric;
-use crate::lists::capitalized;
+use crate::prose::capitalized;
 
 /// The kinds of outputs. A few notes would be false in one, or repeat it.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]

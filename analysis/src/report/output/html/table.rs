@@ -2,7 +2,8 @@
 
 use super::escape::{attribute, escaped_line, marked_up};
 use super::{command, file_links};
-use crate::lists::{present, text_if};
+use crate::lists::present;
+use crate::prose::text_if;
 use crate::report::document::{Cell, Column, ColumnKind, Table};
 use crate::report::output::files::TABLES;
 

@@ -16,7 +16,7 @@ mod markdown;
 mod samples;
 mod terminal;
 
-use crate::lists::{join_non_empty, text_if};
+use crate::prose::{join_non_empty, text_if};
 use crate::report::document::text::escape;
 use crate::report::document::{Table, Text};
 use crate::report::wording::phrases::pluralize;

@@ -8,15 +8,27 @@ use std::fmt::Write as _;
 
 use rayon::prelude::*;
 
-use crate::lists::{distinct, grouped_by, text_if};
-use crate::report::document::Table;
-use crate::report::keys::{self, IN_ASCII, KeyedColumn, KeyedTable, Quote, RowKeys};
-use crate::report::own::OwnReport;
+use crate::lists::{distinct, grouped_by};
+use crate::prose::text_if;
+use crate::report::document::{Document, Table};
+use crate::report::keys::{
+    self, Configurations, IN_ASCII, KeyedColumn, KeyedTable, Quote, RowKeys,
+};
 
 const COMMANDS: &str = include_str!("lookup.tex");
 
+/// The report of one experiment, with what the keys of its cells depend on.
+pub(crate) struct KeyedReport<'a> {
+    /// The NAME of the experiment.
+    pub(crate) id: &'a str,
+    pub(crate) document: &'a Document,
+    /// Whether a key that fits several rows means the main configuration.
+    pub(crate) is_built_in_suite: bool,
+    pub(crate) configurations: &'a Configurations,
+}
+
 /// Returns the part of `values.tex` that defines `\TelegraftValue`.
-pub(super) fn definitions(reports: &[OwnReport]) -> String {
+pub(super) fn definitions(reports: &[KeyedReport<'_>]) -> String {
     let mut tables = Vec::new();
     for report in reports {
         let own = report.document.tables().into_iter();
@@ -26,17 +38,12 @@ pub(super) fn definitions(reports: &[OwnReport]) -> String {
         );
     }
     // The order of the directories must not change the file.
-    tables.sort_by_cached_key(|(report, table)| (table.name.clone(), &report.id));
+    tables.sort_by_cached_key(|(report, table)| (table.name.clone(), report.id));
     let by_name = grouped_by(tables, |(_, table)| table.name.clone());
     let cells = by_name.par_iter().map(|same_name| {
         let keyed = same_name.iter().map(|(report, table)| {
-            let name = Some(&*report.id);
-            KeyedTable::new(
-                name,
-                table,
-                report.is_built_in_suite,
-                &report.configurations,
-            )
+            let name = Some(report.id);
+            KeyedTable::new(name, table, report.is_built_in_suite, report.configurations)
         });
         let keyed: Vec<KeyedTable<'_>> = keyed.collect();
         // Many experiments have the same keys, and each is looked up only once.

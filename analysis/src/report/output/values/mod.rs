@@ -21,6 +21,7 @@ mod spelling;
 use std::collections::HashSet;
 use std::fmt::Write as _;
 
+pub(crate) use lookup::KeyedReport;
 pub(crate) use lookup::key_comments;
 use names::Varying;
 use quantities::Block;
@@ -28,12 +29,11 @@ use scope::{Scope, ValueId};
 pub(crate) use spelling::camel_case;
 use telegraft_formats::results::RunLine;
 
-use crate::lists::text_if;
+use crate::prose::text_if;
+use crate::report::context::Context;
 use crate::report::document::Cell;
 use crate::report::document::text::one_line;
-use crate::report::own::OwnReport;
 use crate::report::sections::finding::Finding;
-use crate::report::wording::context::Context;
 
 const PREAMBLE: &str = include_str!("preamble.tex");
 
@@ -92,7 +92,7 @@ impl<'a> Values<'a> {
 pub(crate) fn file(
     whole: &Context<'_>,
     experiments: &[Values<'_>],
-    reports: &[OwnReport],
+    reports: &[KeyedReport<'_>],
 ) -> String {
     let mut writer = Writer::default();
     // For each block of all experiments, the prefixed macro of each of its values.

@@ -11,8 +11,9 @@ use super::spelling::camel_case;
 use crate::groups::group::Group;
 use crate::groups::id;
 use crate::groups::settings::Aspect;
-use crate::lists::{grouped_by, text_if};
-use crate::report::wording::context::Context;
+use crate::lists::grouped_by;
+use crate::prose::text_if;
+use crate::report::context::Context;
 use crate::report::wording::precedence::{Precedence, is_base_of_suite};
 
 /// The digits of the checksum that stands for a long schedule of faults, or for a replayed file.

@@ -3,16 +3,16 @@
 use telegraft_formats::settings::Setting;
 
 use super::repetitions::Stated;
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::input::op::ALL;
-use crate::lists::{distinct, listed, present, text_if};
+use crate::lists::{distinct, present};
+use crate::prose::{listed, text_if};
+use crate::report::context::Context;
 use crate::report::document::set_up_sentence;
 use crate::report::sections::results::{failover, sweep};
-use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope, title};
-use crate::report::wording::phrases::main_op;
 use crate::report::wording::trials;
 
 /// More kinds of faults would not fit into a heading.

@@ -7,7 +7,9 @@ use super::pieces::{Piece, Pieces, is_timeline, lead};
 use super::repetitions::{Stated, shared_notes};
 use super::{PartReport, description, input_commands};
 use crate::input::system::Subject;
-use crate::lists::{capitalized, distinct, listed, text_if, uncapitalized};
+use crate::lists::distinct;
+use crate::prose::{capitalized, listed, text_if, uncapitalized};
+use crate::report::context::Context;
 use crate::report::document::{Table, Text};
 use crate::report::outline::Entry;
 use crate::report::outline::names::Name;
@@ -21,7 +23,6 @@ use crate::report::paper::generated::GeneratedFile;
 use crate::report::paper::latex::{GENERATED, paragraph, prose};
 use crate::report::sections::finding::{self, Finding, Form, Suite};
 use crate::report::sections::results::sweep;
-use crate::report::wording::context::Context;
 
 const INSTRUCTIONS: &str = "\
 % To change the subsection, copy this file to the directory of main.tex, and edit the copy.

@@ -5,8 +5,8 @@ use serde_json::Value;
 
 use super::{PlotFormat, PlotLayout, Size};
 use crate::input::op::Op;
-use crate::lists::join_non_empty;
 use crate::plots::{Custom, Heading, MAX_EVENT_ROWS, PNG_SCALE, Plot, marked_label};
+use crate::prose::join_non_empty;
 use crate::report::document::{Note, Text, doubts};
 use crate::report::query::dataset::{Annotations, SetUp};
 use crate::report::query::selection::Selection;

@@ -5,12 +5,13 @@ use std::slice::from_ref;
 use super::lines::{Cut, Lines, Part, readable_parts, require_single_part};
 use super::picture::{JsonPoint, Picture};
 use super::{PlotFormat, PlotLayout};
-use crate::lists::{distinct, join_non_empty, text_if};
+use crate::lists::distinct;
 use crate::number::sig3;
 use crate::plots::sweep::{self, Ceiling, Point, PointValue, Quantity, Sweep};
 use crate::plots::{
     Colour, MAX_LINES, MAX_PANELS, MAX_SERIES, PIXELS_PER_CM, WIDTH, marked_label, names,
 };
+use crate::prose::{join_non_empty, text_if};
 use crate::report::document::Doubt;
 use crate::report::query::dataset::{
     Annotations, Dimension, DimensionKind, Flag, MetricInfo, MetricKind, Reading, Row, label,

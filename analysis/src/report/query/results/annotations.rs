@@ -12,12 +12,13 @@ use crate::groups::key::Key;
 use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
 use crate::lists::{distinct, present};
+use crate::prose::capitalized;
+use crate::report::context::Context;
 use crate::report::document::Text;
 use crate::report::query::dataset::{Annotations, Row};
+use crate::report::wording::captions::runs_by_reason;
 use crate::report::wording::cells::{invalid_reason_in_words, is_excluded};
-use crate::report::wording::context::{Context, runs_by_reason};
 use crate::report::wording::description::{Description, Scope};
-use crate::report::wording::phrases::capitalized;
 use crate::report::wording::{load, machine, searches, trials};
 
 /// A report's consistency verdict and warnings, which a standalone table or plot must repeat.

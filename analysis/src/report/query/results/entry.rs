@@ -10,8 +10,8 @@ use crate::groups::metric::Replicas;
 use crate::groups::search::{Capacity, capacities};
 use crate::input::op::{ALL, Op};
 use crate::lists::{distinct, grouped_by};
+use crate::report::context::Context;
 use crate::report::query::dataset::same_name;
-use crate::report::wording::context::Context;
 
 /// The dimensions by which a configuration is split into several rows. By default, a row covers all
 /// operations and replicas, and pools equal configurations from several directories, as a report

@@ -6,8 +6,9 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::run::Run;
 use crate::lists::distinct;
+use crate::report::context::Context;
 use crate::report::document::{Doubt, Note, NoteKind, OutputKind, Shown, doubts};
-use crate::report::wording::context::{Context, excluded_runs_note};
+use crate::report::wording::captions::excluded_runs_note;
 use crate::report::wording::{cells, notes};
 
 /// The marks and the notes that the tables give some quoted values.

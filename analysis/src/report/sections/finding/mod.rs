@@ -34,9 +34,10 @@ use crate::groups::measurement::Measurement;
 use crate::groups::metric::{Metric, PooledValue};
 use crate::groups::pairing::Difference;
 use crate::input::op::ALL;
-use crate::lists::{present, up_to};
+use crate::lists::present;
+use crate::prose::up_to;
+use crate::report::context::Context;
 use crate::report::document::Shown;
-use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope, title};
 use crate::report::wording::effects::change::MetricChange;
 

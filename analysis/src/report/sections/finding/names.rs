@@ -7,10 +7,10 @@ use telegraft_formats::settings::Setting;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::input::fault_schedule::behind_checksum;
+use crate::report::context::Context;
 use crate::report::document::Doubt;
 use crate::report::sections::results::sweep;
-use crate::report::wording::context::Context;
-use crate::report::wording::{cells, english, varied};
+use crate::report::wording::{cells, english, labels};
 
 /// Tells a configuration from the others. The label may be empty.
 pub(crate) fn label(context: &Context<'_>, group: &Group<'_>) -> String {
@@ -35,9 +35,9 @@ pub(crate) fn label_along(
         }
         _ if along == Some(Setting::System) && is_missing(key) => {
             let system = value(context, Setting::System, group);
-            format!("{} for {system}", varied::phrase(key, group))
+            format!("{} for {system}", labels::phrase(key, group))
         }
-        _ => varied::phrase(key, group),
+        _ => labels::phrase(key, group),
     })
 }
 
@@ -46,7 +46,7 @@ pub(crate) fn value(context: &Context<'_>, setting: Setting, group: &Group<'_>) 
     let row = group.config();
     match (setting, slow_replica_role(group)) {
         (Setting::Rate, _) if row.arrival != ArrivalModel::Trace => {
-            varied::phrase(Key::Of(setting), group)
+            labels::phrase(Key::Of(setting), group)
         }
         (Setting::Fault, _) => fault(context, group),
         (Setting::SlowSyncTime, Some(role)) => {

@@ -10,10 +10,11 @@ use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::input::run::Run;
-use crate::lists::{present, span, text_if};
+use crate::lists::present;
 use crate::number::sig3;
+use crate::prose::{span, text_if};
+use crate::report::context::Context;
 use crate::report::sections::results::{failover, sweep};
-use crate::report::wording::context::Context;
 use crate::report::wording::phrases;
 
 const SEVERAL_FAULTS: &str = "A trial with several faults counts with its longest time.";

@@ -1,11 +1,11 @@
 //! The built-in suites, whose findings are the answers that their reports begin with.
 
 use super::{Content, Finding, Marks, findings};
-use crate::lists::text_if;
+use crate::prose::text_if;
+use crate::report::context::Context;
 use crate::report::document::TableId;
 use crate::report::sections::results::sweep;
 use crate::report::sections::topics::{self, Headline, LATENCY_ANCHOR};
-use crate::report::wording::context::Context;
 
 /// What a built-in suite is about.
 pub(crate) struct Suite {

@@ -10,7 +10,9 @@ use crate::input::run::Run;
 use crate::input::situations::SituationOutcome;
 use crate::input::stress::StressOutcome;
 use crate::input::system::has_system_file;
-use crate::lists::{distinct, grouped_by, listed, text_if};
+use crate::lists::{distinct, grouped_by};
+use crate::prose::{listed, text_if};
+use crate::report::context::Context;
 use crate::report::document::{
     Cell, Column, Role, Table, TableId, Text, are_unknown, explanations,
 };
@@ -18,7 +20,6 @@ use crate::report::wording::audit::{
     Audit, Retention, finding, replicas_audited_in_part, systems_audited_in_part,
 };
 use crate::report::wording::cells;
-use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 
 /// Counts the checks that passed, such as `15 audited runs and 25 situations`; `None` if none did.

@@ -9,14 +9,14 @@ use crate::groups::metric::{Metric, Replicas};
 use crate::groups::pairing::{Change, Difference, difference};
 use crate::input::op::{SEND, delivery};
 use crate::input::run::{P50, P99, sum};
-use crate::lists::text_if;
 use crate::number::{count, sig3};
+use crate::prose::text_if;
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, ms};
-use crate::report::wording::context::Context;
+use crate::report::wording::labels::label_among;
 use crate::report::wording::notes;
 use crate::report::wording::phrases::{NO_SIGNIFICANT_DIFFERENCE, insignificant_change};
-use crate::report::wording::varied::label_among;
 
 const CAPTION: &str = "\
 Time from a send's scheduled start until a room member receives the message, by polling or subscription. There is one sample per \

@@ -11,9 +11,9 @@ use crate::input::counter::Counter;
 use crate::input::op::{ALL, SEND};
 use crate::input::run::Run;
 use crate::number::mean;
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown, explanations};
 use crate::report::wording::cells::{self, estimate};
-use crate::report::wording::context::Context;
 use crate::stats::MIN_TRIALS;
 
 /// If more than this fraction of the sends have no known outcome, the log's messages are unknown.

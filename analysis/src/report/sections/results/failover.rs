@@ -10,20 +10,21 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::op::ALL;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, listed, span, text_if};
+use crate::lists::{distinct, grouped_by};
 use crate::number::{Number, sig3};
+use crate::prose::{capitalized, listed, span, text_if};
+use crate::report::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
 use crate::report::document::{
     Cell, Column, Role, Table, TableId, Text, are_unknown, explanations,
 };
 use crate::report::sections::finding::{Finding, Qualifiers, after_faults, names};
 use crate::report::wording::cells;
-use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
+use crate::report::wording::labels::label_among;
 pub(crate) use crate::report::wording::outages::{
     early_leader_ms, is_lower_bound, outage_ms, unrecovered_trials,
 };
 use crate::report::wording::outages::{mean_of, trial_outages_ms};
 use crate::report::wording::phrases::{self, replicas};
-use crate::report::wording::varied::label_among;
 use crate::stats;
 
 const CAPTION: &str =
@@ -313,7 +314,7 @@ pub(crate) fn lost_quorum(context: &Context<'_>, quoted: &[&Group<'_>]) -> Optio
             name(same_faults[0])
         ));
     }
-    let clauses = phrases::capitalized(&clauses.join("; "));
+    let clauses = capitalized(&clauses.join("; "));
     (!clauses.is_empty()).then(|| clauses + ", and the results include that time.")
 }
 

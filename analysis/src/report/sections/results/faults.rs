@@ -13,14 +13,14 @@ use crate::input::faults::{FaultPlan, Outage, RunFault};
 use crate::input::phases::{Cut, Phase};
 use crate::input::positions::CatchUp;
 use crate::input::run::{P50, P99, Run};
-use crate::lists::{counted, grouped_by, text_if};
+use crate::lists::grouped_by;
 use crate::number::mean;
+use crate::prose::{capitalized, tally, text_if};
+use crate::report::context::Context;
 use crate::report::document::{
     Cell, Column, ColumnKind, OutputKind, Role, Table, TableId, Text, explanations,
 };
 use crate::report::wording::cells;
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::capitalized;
 use crate::stats::{self, Responses};
 
 const FAULTS_CAPTION: &str = "Means over the trials.";
@@ -230,7 +230,7 @@ fn percentile_cell(responses: &Responses, per_mille: u64) -> Cell {
 
 /// For example `5s: end of kill leader`. ⚠ It is a key in users' documents.
 fn phase_name(phase: &Phase) -> String {
-    let cuts = counted(phase.cuts.iter().map(|cut| match cut {
+    let cuts = tally(phase.cuts.iter().map(|cut| match cut {
         Cut::Start(plan) => plan.name(),
         Cut::End(plan) => format!("end of {}", plan.name()),
     }));

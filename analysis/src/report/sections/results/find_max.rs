@@ -13,12 +13,12 @@ use crate::groups::metric::Metric;
 use crate::groups::search::Capacity;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{P50, P99, P999};
-use crate::lists::{join_non_empty, text_if};
 use crate::number::Number;
 use crate::plots::search;
+use crate::prose::{join_non_empty, text_if};
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Doubt, Figure, OutputKind, Table, TableId, Text};
 use crate::report::wording::cells::{self, heading, latency_in_plot, numbered};
-use crate::report::wording::context::Context;
 use crate::report::wording::load::search_note;
 use crate::report::wording::notes;
 

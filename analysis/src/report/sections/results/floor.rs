@@ -12,16 +12,17 @@ use crate::groups::pairing::difference;
 use crate::input::op::{Op, SEND};
 use crate::input::run::P50;
 use crate::input::system::has_system_file;
-use crate::lists::{even_chunks, join_non_empty, span};
+use crate::lists::even_chunks;
 use crate::number::sig3;
 use crate::plots::{self, Colour, MAX_LINES};
+use crate::prose::{join_non_empty, span};
+use crate::report::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::sections::figures::latency_figure;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, heading, ms, numbered};
-use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
 use crate::report::wording::description::Scope;
-use crate::report::wording::varied::label_among;
+use crate::report::wording::labels::label_among;
 use crate::report::wording::{english, phrases, trials};
 
 const CAPTION: &str = "\

@@ -11,11 +11,11 @@ use crate::groups::metric::Metric;
 use crate::input::faults::maintenance::{Phase, Task, phases};
 use crate::input::op::SEND;
 use crate::input::run::Run;
-use crate::lists::listed;
 use crate::number::{count, sig3, spread};
+use crate::prose::listed;
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, ms};
-use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
 Send latency during maintenance tasks, in the first included trial. Medians are over the 1 s windows in which only that task ran, so a task under 1 s has none. Their ratios are \

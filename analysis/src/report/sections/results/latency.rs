@@ -6,18 +6,18 @@ use telegraft_formats::settings::Setting;
 
 use super::delivery;
 use crate::groups::faults::fault_free;
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::groups::metric::{Metric, PooledValue};
 use crate::input::op::ALL;
 use crate::input::run::{P50, P90, P99, P999, Run};
-use crate::lists::{listed, text_if};
 use crate::number::sig3;
+use crate::prose::{listed, text_if};
+use crate::report::context::{Context, keep_first_directory};
 use crate::report::document::{Cell, Column, OutputKind, Table, TableId, Text, doubts};
 use crate::report::wording::cells::{self, ms};
-use crate::report::wording::context::{Context, keep_first_directory};
 use crate::report::wording::load::offered_rate;
 use crate::report::wording::notes;
-use crate::report::wording::phrases::{self, PER_SECOND, main_op};
+use crate::report::wording::phrases::{self, PER_SECOND};
 use crate::stats::{self, Estimate};
 
 const RESPONSE_CAPTION: &str = "\

@@ -5,18 +5,19 @@ use std::collections::BTreeSet;
 use telegraft_formats::settings::Setting;
 
 use super::replicas::{curves, lost_quorum_note, sizes_of};
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::groups::id;
 use crate::groups::pairing::{Difference, difference};
 use crate::input::run::P50;
 use crate::input::system::is_default;
-use crate::lists::{distinct, listed, text_if};
+use crate::lists::distinct;
 use crate::number::{all_digits, sig3, signed_percent};
+use crate::prose::{listed, text_if};
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells;
-use crate::report::wording::context::Context;
 use crate::report::wording::notes;
-use crate::report::wording::phrases::{ACROSS_DIRECTORIES, main_op, pluralize};
+use crate::report::wording::phrases::{ACROSS_DIRECTORIES, pluralize};
 
 const CAPTION: &str = "Throughput, or p50 latency for open loops.";
 

@@ -7,19 +7,21 @@ use telegraft_formats::settings::Setting;
 use super::sharing;
 use crate::groups::differences::{differ_only_in_replicas, differ_only_in_settings};
 use crate::groups::faults::{any_lost_quorum, differ_in_quorum, fault_free};
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::groups::metric::Metric;
 use crate::groups::neighbours::Neighbours;
 use crate::groups::pairing::{Difference, difference, difference_despite_quorum, in_same_trials};
 use crate::input::op::Op;
-use crate::lists::{listed, present, text_if};
+use crate::lists::present;
 use crate::number::{Number, signed_percent};
+use crate::prose::{capitalized, listed, text_if};
+use crate::report::context::{Context, MAIN_CLUSTER_SIZE};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::sections::finding::{Content, Finding, Marks, Qualifiers, paragraph};
+use crate::report::wording::captions::kind_of_trials;
 use crate::report::wording::caveats::waits_for_ack;
 use crate::report::wording::cells;
-use crate::report::wording::context::{Context, MAIN_CLUSTER_SIZE, kind_of_trials};
-use crate::report::wording::phrases::{self, main_op};
+use crate::report::wording::phrases;
 
 const DELAYED_ACKS: &str =
     "Delayed ACKs may limit the smallest cluster, and so hide part of that cost.";
@@ -244,7 +246,7 @@ pub(crate) fn remarks(context: &Context<'_>) -> Option<String> {
 
 /// Says so if the replicas of the largest cluster competed for CPU.
 pub(crate) fn contention(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
-    Some(phrases::capitalized(sharing::contention(context, sizes)?) + ".")
+    Some(capitalized(sharing::contention(context, sizes)?) + ".")
 }
 
 /// Whether the table of costs has the curve that [`answer`] is about.

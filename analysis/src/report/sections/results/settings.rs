@@ -7,15 +7,16 @@ use telegraft_formats::workload::Kind;
 
 use super::replicas::{RATIO_COLUMNS, lost_quorum_note, ratio_cells};
 use crate::groups::differences::{changed, differ_only_in_settings};
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::groups::metric::Metric;
 use crate::groups::neighbours::Neighbours;
 use crate::groups::pairing::difference;
 use crate::groups::settings::Aspect;
 use crate::input::op::Op;
+use crate::report::context::{Context, by_workload};
 use crate::report::document::{Cell, Column, Table, TableId};
+use crate::report::wording::captions::kind_of_trials;
 use crate::report::wording::cells::{self, estimate};
-use crate::report::wording::context::{Context, by_workload, kind_of_trials};
 use crate::report::wording::phrases;
 
 const READ_CAPTION: &str = "\
@@ -194,7 +195,7 @@ pub(crate) fn fsync_cost_finding(context: &Context<'_>) -> Option<String> {
     let mut closed_loops = context.main_closed_loops().into_iter();
     let (baseline, comparison) = closed_loops.find_map(|baseline| {
         let not_synced = twin_without_fsync(context, baseline)?;
-        let op = phrases::main_op(baseline);
+        let op = main_op(baseline);
         Some((
             baseline,
             difference(not_synced, baseline, op, Metric::OkPerS)?,

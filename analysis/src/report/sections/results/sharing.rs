@@ -9,12 +9,12 @@ use crate::groups::limit::{Limit, Resource, has_saturated_cpus, limit};
 use crate::groups::metric::Metric;
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
+use crate::report::context::Context;
 use crate::report::document::{Figure, Text};
 use crate::report::query::{Results, View};
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::heading;
-use crate::report::wording::context::Context;
 use crate::report::wording::site;
 
 /// Returns the leader's CPU time per operation, in microseconds.

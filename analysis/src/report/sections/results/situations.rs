@@ -2,11 +2,12 @@
 
 use crate::input::data::Data;
 use crate::input::situations::{Situation, SituationOutcome};
-use crate::lists::{distinct, grouped_by, listed};
+use crate::lists::{distinct, grouped_by};
+use crate::prose::listed;
+use crate::report::context::Context;
 use crate::report::document::text::shortened;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
-use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
 Situations are scripted fault scenarios that expose specific Raft bugs. Each runs alone on a fresh cluster, and every \

@@ -3,12 +3,12 @@
 use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::input::slo::pooled_slo_misses;
-use crate::lists::{distinct, text_if};
+use crate::lists::distinct;
+use crate::prose::{capitalized, some_of, text_if};
+use crate::report::context::Context;
 use crate::report::document::Text;
 use crate::report::wording::audience::Audience;
 use crate::report::wording::caveats::workload_and_load;
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{capitalized, some_of};
 use crate::report::wording::slo_misses::misses_in_words;
 
 const DEFINITION: &str = "A service-level objective (SLO) is a bound that a workload sets on latency, throughput or errors.";

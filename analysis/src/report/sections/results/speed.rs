@@ -1,17 +1,17 @@
 //! The throughput table, and the findings on throughput.
 
 use super::transports;
-use crate::groups::group::{Group, ceiling};
+use crate::groups::group::{Group, ceiling, main_op};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference};
 use crate::input::op::{ALL, Op};
-use crate::lists::{listed, text_if};
+use crate::prose::{listed, text_if};
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::audit::Audit;
 use crate::report::wording::cells::{self, estimate, rounded};
-use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{
-    self, PER_SECOND, ended_comparison, ended_with_load, main_op, mix, share_of_sends,
+    self, PER_SECOND, ended_comparison, ended_with_load, mix, share_of_sends,
 };
 
 /// The maximum number of workloads in one sentence.

@@ -9,9 +9,9 @@ use crate::input::op::ALL;
 use crate::input::run::{Run, hits_leader, known_us};
 use crate::plots::marked_label;
 use crate::plots::stages::StageMeans;
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, ms};
-use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
 Means over the writes of the measured time; unknown if a leader was stopped before its counters were read. *Queue*: from arrival in the leader's mailbox to the proposal. *Commit*: until a majority has the entry. \

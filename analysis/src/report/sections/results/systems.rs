@@ -6,17 +6,19 @@ use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::Kind;
 
 use crate::groups::differences::are_compared_systems;
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{difference, in_same_trials};
 use crate::input::run::{P50, P99};
 use crate::input::system::is_default;
-use crate::lists::{distinct, grouped_by_fit, listed};
+use crate::lists::{distinct, grouped_by_fit};
 use crate::number::Number;
+use crate::prose::listed;
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
+use crate::report::wording::captions::kind_of_trials;
 use crate::report::wording::cells::{self, estimate, rounded};
-use crate::report::wording::context::{Context, kind_of_trials};
-use crate::report::wording::phrases::{self, PER_SECOND, main_op, mix};
+use crate::report::wording::phrases::{self, PER_SECOND, mix};
 use crate::report::wording::trials;
 
 const CAPTION: &str = "\

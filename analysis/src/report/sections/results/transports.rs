@@ -4,12 +4,12 @@ use telegraft_formats::settings::Setting;
 
 use super::speed::ratio_to_ceiling;
 use crate::groups::differences::differ_only_in_settings;
-use crate::groups::group::{Group, ceiling};
-use crate::lists::{listed, text_if};
+use crate::groups::group::{Group, ceiling, main_op};
+use crate::prose::{capitalized, listed, text_if};
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, estimate, percent_of_ceiling, rounded};
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{self, is_websocket, main_op, over_transport};
+use crate::report::wording::phrases::{self, is_websocket, over_transport};
 
 const CAPTION: &str = "\
 Each HTTP client has its own connection; up to 1,024 WebSocket clients share one. *Ceiling*: the throughput of the same \
@@ -107,7 +107,7 @@ pub(crate) fn ceilings(context: &Context<'_>) -> Vec<String> {
             let operands = format!(" ({})", cells::describe_ratio_operands(share));
             shares.push(format!("{percent} %") + &text_if(share.differs_from_rows, operands));
         }
-        Some(phrases::capitalized(&format!(
+        Some(capitalized(&format!(
             "{}, the ceiling is {}, and the cluster reaches {} of it.",
             over_transport(same_transport[0]),
             listed(&rates, "and"),

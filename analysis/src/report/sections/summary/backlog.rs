@@ -5,8 +5,8 @@ use telegraft_formats::results::{ArrivalModel, Measurement, RunRow, SERVICE_SUFF
 use crate::groups::group::Group;
 use crate::input::run::{Run, known_us};
 use crate::number::{sig3, spread};
+use crate::report::context::Context;
 use crate::report::wording::caveats::workload_and_load;
-use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 
 /// A drain gets a note if it takes more than this fraction of its outage.

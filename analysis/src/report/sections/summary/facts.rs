@@ -7,13 +7,15 @@ use telegraft_formats::workload::counted;
 
 use super::backlog;
 use super::rows::{Row, groups};
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::input::op::ALL;
 use crate::input::run::P99;
 use crate::input::system::has_system_file;
-use crate::lists::{distinct, grouped_by, text_if};
+use crate::lists::{distinct, grouped_by};
+use crate::prose::text_if;
+use crate::report::context::Context;
 use crate::report::document::{Note, NoteKind, OutputKind};
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::results::latency::count_with_late_generator;
@@ -21,7 +23,6 @@ use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::systems::durability_label;
 use crate::report::sections::results::{elections, replicas, stress, sweep};
 use crate::report::sections::{disturbed, own_program, warnings};
-use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::{notes, phrases, trials};
 use crate::stats::MIN_TRIALS;
@@ -216,7 +217,7 @@ fn stop_reason(groups: &[&Group<'_>]) -> Option<String> {
 fn ceiling(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     let shares: Vec<_> = groups
         .iter()
-        .filter_map(|group| ratio_to_ceiling(group, phrases::main_op(group), context))
+        .filter_map(|group| ratio_to_ceiling(group, main_op(group), context))
         .collect();
     let uses_paired_values = shares.iter().any(|share| share.differs_from_rows);
     let paired = text_if(uses_paired_values, "; percentages use paired trials only");

@@ -9,6 +9,7 @@ use self::ColumnFilter::{AllBut, Only};
 use super::Summary;
 use super::facts::{Fact, facts, value_notes};
 use crate::lists::distinct;
+use crate::report::context::Context;
 use crate::report::document::{Column, ColumnKind, Document, Table, TableId, Text};
 use crate::report::sections::answers::Question::{
     self, Conditions, Disk, Failover, Latency, Limit, Replicas, Speed, Sweep,
@@ -21,7 +22,6 @@ use crate::report::sections::topics::{self, Headline};
 use crate::report::sections::warnings;
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::count_equal_faults;
-use crate::report::wording::context::Context;
 
 type MakeTable = fn(&Context<'_>) -> Table;
 

@@ -24,8 +24,8 @@ pub(crate) use verdict::verdict;
 
 use super::answers::{Answer, Question};
 use super::{topics, warnings};
+use crate::report::context::Context;
 use crate::report::document::{Table, Text};
-use crate::report::wording::context::Context;
 use crate::report::wording::notes::shown;
 
 /// The answer of a report in short: a verdict, a table, and one sentence for each question.

@@ -8,20 +8,19 @@ use telegraft_formats::systems::System;
 use crate::groups::differences::{changed, differ_only_in_settings};
 use crate::groups::distortion::Distortion;
 use crate::groups::faults::any_lifted_during_outage;
-use crate::groups::group::{Group, ceiling, pooled};
+use crate::groups::group::{Group, ceiling, main_op, pooled};
 use crate::groups::metric::Metric;
 use crate::input::op::delivery;
 use crate::input::run::{P50, P99};
 use crate::input::system::system_and_replicas_label;
 use crate::lists::{distinct, grouped_by};
+use crate::report::context::Context;
+use crate::report::context::varied::first_directory_first;
 use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Doubt, Table, TableId, Text};
 use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::systems;
 use crate::report::wording::audit::Audit;
 use crate::report::wording::cells::{self, estimate, ms, percent_of_ceiling};
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::main_op;
-use crate::report::wording::varied::first_directory_first;
 use crate::stats::{self, Estimate};
 
 /// A row of a summary: one configuration with all its operations.

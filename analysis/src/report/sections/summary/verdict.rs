@@ -2,15 +2,15 @@
 
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
-use crate::lists::text_if;
+use crate::prose::{some_of, text_if};
+use crate::report::context::Context;
 use crate::report::document::Text;
 use crate::report::sections::results::{consistency, situations, stress};
 use crate::report::wording::audit::{
     Retention, finding, replicas_audited_in_part, systems_audited_in_part,
 };
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{pluralize, some_of};
+use crate::report::wording::phrases::pluralize;
 
 /// Returns whether the replicas were consistent, and the same in sentences. The verdict on a user's
 /// program uses only its results, and then names each other system that failed.

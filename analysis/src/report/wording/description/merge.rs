@@ -13,8 +13,9 @@ use super::statement::{Prominence, Property, Statement};
 use super::{Content, Extent, Item, Scope, sites};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
-use crate::lists::{distinct, grouped_by, listed};
-use crate::report::wording::context::Context;
+use crate::lists::{distinct, grouped_by};
+use crate::prose::listed;
+use crate::report::context::Context;
 
 /// The most combinations of settings that an exception names, unless readers need them to know a
 /// value that is not the default.

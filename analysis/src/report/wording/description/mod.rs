@@ -27,10 +27,11 @@ use statement::{Prominence, Property};
 use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
-use super::context::Context;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
-use crate::lists::{grouped_by, join_non_empty, listed};
+use crate::lists::grouped_by;
+use crate::prose::{join_non_empty, listed};
+use crate::report::context::Context;
 use crate::report::document::Column;
 use crate::report::document::text::one_line;
 

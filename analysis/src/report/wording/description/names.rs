@@ -8,8 +8,9 @@ use super::Scope;
 use super::statement::Property;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
-use crate::lists::{grouped_by, listed};
-use crate::report::wording::{english, varied};
+use crate::lists::grouped_by;
+use crate::prose::listed;
+use crate::report::wording::{english, labels};
 
 /// The keys that name configurations even if the output does not show them.
 pub(super) const SUBJECT: [Key; 2] = [Key::Workload, Key::Of(Setting::System)];
@@ -61,7 +62,7 @@ fn words(key: Key, group: &Group<'_>, scope: &Scope) -> Option<String> {
         (None, Key::Workload | Key::Of(Setting::RoundTrips | Setting::Placement)) => {
             key.phrase(group)
         }
-        (None, Key::Of(Setting::Fault)) if scope.shows_stored_names => varied::phrase(key, group),
+        (None, Key::Of(Setting::Fault)) if scope.shows_stored_names => labels::phrase(key, group),
         (None, Key::Of(setting)) => english::setting(setting, group.config()),
     })
 }

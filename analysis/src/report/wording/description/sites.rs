@@ -10,8 +10,8 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::settings::sites::WORLD;
 
 use crate::groups::group::Group;
-use crate::lists::{join_non_empty, listed, span};
 use crate::number::all_digits;
+use crate::prose::{join_non_empty, listed, span};
 use crate::report::wording::english::site_name;
 
 /// A user's own network is described pair by pair up to this many pairs, which five sites have.

@@ -11,9 +11,10 @@ use crate::groups::key::Key;
 use crate::groups::settings::Aspect;
 use crate::input::fault_schedule::behind_checksum;
 use crate::input::system::{self, delay_mechanism, has_proxies, has_system_file};
-use crate::lists::{distinct, grouped_by, listed, text_if};
+use crate::lists::{distinct, grouped_by};
 use crate::number::all_digits;
-use crate::report::wording::context::Context;
+use crate::prose::{listed, text_if};
+use crate::report::context::Context;
 use crate::report::wording::phrases::{pluralize, share_of_sends};
 use crate::report::wording::{english, load, site, workload_keys};
 

@@ -2,8 +2,8 @@
 
 use super::Verdict;
 use crate::groups::pairing::Difference;
-use crate::lists::{join_non_empty, text_if};
 use crate::number::{MIN_RATIO_AS_FACTOR, Number, percent_off, sig3, signed_percent, times};
+use crate::prose::{join_non_empty, text_if};
 use crate::report::wording::phrases::makes_no_significant_difference;
 use crate::stats::Estimate;
 

@@ -18,7 +18,8 @@ mod width;
 use std::fmt::Write as _;
 use std::ops::Range;
 
-use crate::lists::{capitalized, present};
+use crate::lists::present;
+use crate::prose::capitalized;
 use crate::report::document::{Cell, Table, Text};
 use columns::{Align, LatexColumn};
 use layout::{FontSize, Layout, Space};

@@ -9,20 +9,20 @@ use super::{
     load, overloaded, rounded_value, value_over_trials,
 };
 use crate::groups::differences::differ_only_in_settings;
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::groups::metric::{Metric, TrialValue};
 use crate::groups::pairing::{Change, Difference, SharedTrials, difference};
-use crate::lists::{listed, text_if};
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Quantity};
+use crate::prose::{capitalized, listed, text_if};
+use crate::report::context::Context;
 use crate::report::document::Figure;
 use crate::report::sections::figures::{bar, latency_figure};
 use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::settings::twin_without_fsync;
 use crate::report::wording::cells::heading;
-use crate::report::wording::context::Context;
 use crate::report::wording::description::Scope;
-use crate::report::wording::phrases::{self, main_op};
+use crate::report::wording::phrases;
 use crate::report::wording::{english, trials};
 use crate::stats::{self, NOISE};
 
@@ -237,7 +237,7 @@ impl<'c, 'a> Control<'c, 'a> {
     fn sentences(&self, metrics: &[NamedMetric]) -> String {
         let clauses = metrics.iter().filter_map(|metric| self.clause(*metric));
         clauses
-            .map(|clause| format!(" {}.", phrases::capitalized(&clause)))
+            .map(|clause| format!(" {}.", capitalized(&clause)))
             .collect()
     }
 
@@ -329,7 +329,7 @@ impl<'c, 'a> Control<'c, 'a> {
         let load = conditions(self.with, Some(setting));
         let clause = self.clause(first)?;
         let caveats = phrases::caveat_clause(self.difference(first.measure).as_slice());
-        let result = phrases::capitalized(&format!("{change} ({load}), {clause}{caveats}."));
+        let result = capitalized(&format!("{change} ({load}), {clause}{caveats}."));
         let leader = self.leader_activity().unwrap_or_default();
         Some(Verdict {
             judgement,

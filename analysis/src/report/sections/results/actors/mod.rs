@@ -12,17 +12,17 @@ use telegraft_formats::workload::AS_NEEDED;
 
 use super::stages;
 use crate::groups::differences::differ_only_in_settings;
-use crate::groups::group::Group;
+use crate::groups::group::{Group, main_op};
 use crate::groups::metric::Metric;
 use crate::input::cluster::ActorMetrics;
 use crate::input::run::{Run, sum};
-use crate::lists::{listed, text_if};
 use crate::number::{Number, all_digits, mean, sig3};
+use crate::prose::{listed, text_if};
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
 use crate::report::wording::caveats::{far_behind, lag, workload_and_load};
 use crate::report::wording::cells;
-use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{self, main_op};
+use crate::report::wording::phrases;
 use crate::stats;
 
 /// The settings that the experiment varies. The first two have columns of their own.

@@ -7,12 +7,12 @@ use super::{p99_ratio, runs_with_new_replicas};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::faults::maintenance::{Task, Took};
-use crate::lists::text_if;
 use crate::number::{Number, sig3, spread};
+use crate::prose::text_if;
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, OutputKind, Shown, Table, TableId, Text};
 use crate::report::sections::results::faults::{BOUNDS_CAPTION, in_all};
 use crate::report::wording::cells;
-use crate::report::wording::context::Context;
 use crate::report::wording::notes;
 
 const CAPTION: &str = "\

@@ -10,16 +10,17 @@ use crate::groups::group::Group;
 use crate::input::data::Data;
 use crate::input::run::{Run, sum};
 use crate::input::stress::{Stress, StressOutcome};
-use crate::lists::{distinct, listed, text_if};
+use crate::lists::distinct;
 use crate::number::{all_digits, count, sig3};
+use crate::prose::{capitalized, listed, some_of, text_if};
+use crate::report::context::Context;
 use crate::report::document::{Cell, Text};
 use crate::report::sections::results::situations;
 use crate::report::sections::summary;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
-use crate::report::wording::context::Context;
 use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::machine;
-use crate::report::wording::phrases::{capitalized, pluralize, some_of};
+use crate::report::wording::phrases::pluralize;
 
 /// The maximum number of runs that are described individually.
 const MAX_DESCRIBED: usize = 20;

@@ -10,13 +10,13 @@ use crate::input::cluster::ReplicaSecond;
 use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::input::stress::Stress;
-use crate::lists::text_if;
 use crate::plots::faults;
 use crate::plots::replica_lanes::{Replica, Second};
+use crate::prose::text_if;
+use crate::report::context::Context;
 use crate::report::document::{Figure, Text};
 use crate::report::wording::cells::heading;
 use crate::report::wording::colours;
-use crate::report::wording::context::Context;
 
 /// The maximum number of plots. Runs with violations come first.
 const MAX_DRAWN: usize = 6;

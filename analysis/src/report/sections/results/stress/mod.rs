@@ -20,8 +20,8 @@ pub(crate) use answer::{
 pub(crate) use violations::violated_rule_warnings;
 
 use super::situations;
+use crate::report::context::Context;
 use crate::report::document::{Block, Section, Text};
-use crate::report::wording::context::Context;
 
 /// What the check compares.
 const CHECKED: &str = "\

@@ -10,8 +10,8 @@ use crate::input::run::sum;
 use crate::input::stress::{Stress, StressOutcome};
 use crate::lists::grouped_by;
 use crate::number::count;
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Role, Table, Text};
-use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 
 const RUNS_CAPTION: &str = "\

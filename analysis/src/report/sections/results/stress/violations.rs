@@ -10,8 +10,8 @@ use super::tables::run_name;
 use crate::input::run::sum;
 use crate::input::stress::{Stress, StressOutcome};
 use crate::number::count;
+use crate::report::context::Context;
 use crate::report::document::{Block, Cell, Column, Picture, Section, Table, TableId, Text};
-use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 
 /// The maximum number of violations per run that are shown with their lines. The verdict file has

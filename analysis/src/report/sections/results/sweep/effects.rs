@@ -13,13 +13,14 @@ use crate::groups::pairing::{
 };
 use crate::input::op::ALL;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by, join_non_empty, text_if};
+use crate::lists::{distinct, grouped_by};
 use crate::number::mean;
+use crate::prose::{join_non_empty, text_if};
+use crate::report::context::Context;
 use crate::report::document::{Shown, Table};
 use crate::report::query::{Results, View};
 use crate::report::sections::finding::{of_metrics, on_setting};
 use crate::report::wording::cells;
-use crate::report::wording::context::Context;
 use crate::report::wording::effects::{self, Comparison, Curve, Point, Ratio};
 use crate::report::wording::notes;
 use crate::stats::NOISE;

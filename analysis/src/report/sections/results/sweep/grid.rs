@@ -11,10 +11,11 @@ use crate::groups::key::Key;
 use crate::groups::neighbours::FixedValues;
 use crate::input::op::ALL;
 use crate::lists::{distinct, grouped_by_fit, grouped_by_key_and_fit};
+use crate::report::context::Context;
+use crate::report::context::varied::Varied;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells;
-use crate::report::wording::context::Context;
-use crate::report::wording::varied::{Varied, phrase};
+use crate::report::wording::labels::phrase;
 
 /// Returns the main metric of a sweep over several keys. The setting with the fewest values has the
 /// columns.

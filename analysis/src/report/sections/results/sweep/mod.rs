@@ -21,13 +21,15 @@ use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::input::run::{P50, P99, missed};
-use crate::lists::{distinct, grouped_by, join_non_empty, present, span, text_if};
+use crate::lists::{distinct, grouped_by, present};
 use crate::number::all_digits;
+use crate::prose::{join_non_empty, span, text_if};
+use crate::report::context::Context;
+use crate::report::context::varied::compared;
 use crate::report::document::{Cell, Column, ColumnKind, Table, TableId, Text};
 use crate::report::query::{QueryError, Results, TableLayout, View};
 use crate::report::sections::sweep_figures;
-use crate::report::wording::context::Context;
-use crate::report::wording::varied::{compared, phrase};
+use crate::report::wording::labels::phrase;
 
 /// Returns the tables of a sweep's summary.
 pub(crate) fn tables(context: &Context<'_>) -> Vec<Table> {

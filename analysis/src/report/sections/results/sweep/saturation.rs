@@ -8,10 +8,10 @@ use crate::groups::distortion::Distortion;
 use crate::groups::faults::fault_free;
 use crate::groups::findings::{Saturation, achieved_per_s};
 use crate::groups::group::Group;
-use crate::lists::{span, text_if};
+use crate::prose::{span, text_if};
+use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Doubt, Table, TableId, Text};
 use crate::report::wording::cells;
-use crate::report::wording::context::Context;
 use crate::report::wording::load::rate_like;
 
 const CAPTION: &str = "\

@@ -13,11 +13,12 @@ use crate::groups::group::Group;
 use crate::groups::metric::{Metric, PooledValue};
 use crate::groups::pairing::share_directory;
 use crate::input::op::ALL;
-use crate::lists::{capitalized, distinct, grouped_by, join_non_empty};
-use crate::lists::{listed, present, text_if, up_to};
+use crate::lists::present;
+use crate::lists::{distinct, grouped_by};
+use crate::prose::{capitalized, join_non_empty, listed, text_if, up_to};
+use crate::report::context::{Context, keep_first_directory};
 use crate::report::sections::finding::{Content, Extreme, Finding, Marks, Reading, Step};
 use crate::report::sections::finding::{MAX_NAMED, MAX_READINGS, names, qualifiers};
-use crate::report::wording::context::{Context, keep_first_directory};
 use crate::report::wording::effects::{self, Verdict};
 use crate::stats::Better;
 

@@ -6,14 +6,13 @@ use std::iter::zip;
 
 use telegraft_formats::settings::{Setting, Topic};
 
-use super::english;
 use crate::groups::differences::{differ_only_in_settings, share_curve};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::neighbours::FixedValues;
 use crate::input::data::Data;
 use crate::input::system::is_default;
-use crate::lists::{distinct, grouped_by, grouped_by_fit, grouped_by_key_and_fit, join_non_empty};
+use crate::lists::{distinct, grouped_by, grouped_by_fit, grouped_by_key_and_fit};
 
 /// A setting is swept if at least a third of the configurations lie on its curves. A rarer one is
 /// only a secondary experiment of a larger suite.
@@ -23,7 +22,7 @@ const SWEPT_ONE_IN: usize = 3;
 const SUITES_WITH_MAIN_CONFIG: [&str; 6] =
     ["conditions", "elections", "exam", "full", "peers", "places"];
 
-pub(super) fn is_from_suite_with_main_config(data: &Data, group: &Group<'_>) -> bool {
+pub(crate) fn is_from_suite_with_main_config(data: &Data, group: &Group<'_>) -> bool {
     let suite = data.built_in_suite_of(group.runs[0]);
     suite.is_some_and(|name| SUITES_WITH_MAIN_CONFIG.contains(&name))
 }
@@ -212,24 +211,6 @@ pub(crate) fn first_directory_first<'c, 'a>(mut groups: Vec<&'c Group<'a>>) -> V
     groups
 }
 
-/// Names a group's value of a key: `16 clients`, `batch 32`. ⚠ Cells of CSV and JSON have these
-/// words, so a fault keeps its stored name.
-pub(crate) fn phrase(key: Key, group: &Group<'_>) -> String {
-    match key {
-        Key::Of(Setting::Rate) => format!("{} offered", Setting::Rate.value(group.config())),
-        Key::Of(Setting::Fault) if group.config().label_of(Setting::Fault).is_some() => {
-            format!("the fault “{}”", Setting::Fault.amount(group.config()))
-        }
-        Key::Of(Setting::Fault) => english::setting(Setting::Fault, group.config()),
-        key => key.phrase(group),
-    }
-}
-
-/// Names a group among `all` others, for a sentence or a legend.
-pub(crate) fn label_among(group: &Group<'_>, all: &[&Group<'_>]) -> String {
-    group.with_counted_faults(Distinctions::among(all).label(&[group], None))
-}
-
 /// The keys that tell some groups apart. A workload implies its own load.
 #[derive(Debug)]
 pub(crate) struct Distinctions {
@@ -269,31 +250,6 @@ impl Distinctions {
         let own = self.within_subject.get(&Self::subject(group));
         let keys = self.of_subjects.iter().chain(own.into_iter().flatten());
         keys.copied().collect()
-    }
-
-    /// Names some points of one curve `along` a setting. They have several variants if their trial
-    /// lengths differ.
-    pub(crate) fn label(&self, points: &[&Group<'_>], along: Option<Setting>) -> String {
-        self.label_with(points, along, &phrase)
-    }
-
-    /// Like [`Self::label`], with another function in place of [`phrase`].
-    pub(crate) fn label_with(
-        &self,
-        points: &[&Group<'_>],
-        along: Option<Setting>,
-        phrase: &dyn Fn(Key, &Group<'_>) -> String,
-    ) -> String {
-        let first = points[0];
-        let mut keys = self.keys(first);
-        keys.retain(|key| Some(*key) != along.map(Key::Of) && key.value(first).is_some());
-        let phrases = keys.into_iter().map(|key| match key {
-            Key::Of(Setting::Variant) => {
-                distinct(points.iter().map(|point| phrase(key, point))).join(" vs ")
-            }
-            _ => phrase(key, first),
-        });
-        join_non_empty(phrases, ", ")
     }
 }
 

@@ -1,14 +1,14 @@
 //! The report of one experiment, as if no other had been given.
 
+use crate::report::context::Context;
 use crate::report::document::Document;
 use crate::report::keys::Configurations;
 use crate::report::outline::Entry;
 use crate::report::output::terminal;
-use crate::report::output::values::key_comments;
+use crate::report::output::values::{KeyedReport, key_comments};
 use crate::report::sections::compose::compose;
 use crate::report::sections::finding::{self, Form, Suite};
 use crate::report::sections::summary::{Layout, Summary};
-use crate::report::wording::context::Context;
 use crate::report::wording::precedence::has_built_in_suite;
 
 /// The list of experiments has this many answers of a built-in suite. Its section has all.
@@ -47,6 +47,15 @@ impl OwnReport {
             document,
             findings: short_findings(entry, context, &summary),
             summary,
+        }
+    }
+
+    pub(crate) fn keyed(&self) -> KeyedReport<'_> {
+        KeyedReport {
+            id: &self.id,
+            document: &self.document,
+            is_built_in_suite: self.is_built_in_suite,
+            configurations: &self.configurations,
         }
     }
 

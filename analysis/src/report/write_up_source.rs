@@ -6,10 +6,10 @@ use telegraft_formats::results::Percentile;
 use super::document::Document;
 use super::keys::Configurations;
 use super::outline::{Entry, Outline};
-use super::own::OwnReport;
-use super::wording::context::Context;
+use super::single_experiment::OwnReport;
 use super::{Arguments, combined};
 use crate::AnalysisError;
+use crate::report::context::Context;
 
 /// A report, and those of its experiments.
 pub(crate) struct Quotable {

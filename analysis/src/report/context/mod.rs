@@ -1,30 +1,23 @@
-//! The data that all parts of a report are made from.
+//! The data that all parts of a report are made from: the configurations, and which settings were varied.
+
+pub(crate) mod varied;
 
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Workload;
 
-use super::cells::{doubts_on, invalid_reason_in_words, is_excluded};
-use super::description::{Description, Scope};
-use super::phrases::main_op;
-use super::varied::{Distinctions, Varied, compared, is_from_suite_with_main_config, varied};
-use super::{caveats, load, machine, notes, trials};
 use crate::groups::findings::{Effect, effects};
-use crate::groups::group::{Group, groups};
+use crate::groups::group::{Group, groups, main_op};
 use crate::groups::id;
 use crate::groups::settings::Aspect;
 use crate::input::data::{Data, Source};
-use crate::input::run::{P99, Run};
+use crate::input::run::P99;
 use crate::input::system::is_default;
-use crate::lists::{distinct, grouped_by};
-use crate::report::document::{Column, Doubt, Table, TableId, Text};
-use crate::report::wording::phrases::pluralize;
+use crate::lists::distinct;
+use varied::{Distinctions, Varied, compared, is_from_suite_with_main_config, varied};
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
 /// that survives the loss of a replica.
 pub(crate) const MAIN_CLUSTER_SIZE: usize = 3;
-
-/// A note lists up to this many invalid runs by name. Above that, it only counts them.
-const MAX_NAMED_RUNS: usize = 4;
 
 /// The data of a report, and its runs grouped by configuration.
 #[derive(Debug)]
@@ -100,13 +93,6 @@ impl<'a> Context<'a> {
             group.inherit_distortions(&self.groups);
         }
         part
-    }
-
-    /// Returns the doubts that one run casts on its configuration.
-    pub(crate) fn doubts_of_run(&self, run: &Run) -> Vec<Doubt> {
-        let mut alone = Group::new(vec![run]);
-        alone.inherit_distortions(&self.groups);
-        doubts_on(&run.name, alone.distortions())
     }
 
     /// Returns the results on which answers and verdicts are based. If a user's program was
@@ -306,46 +292,6 @@ impl<'a> Context<'a> {
         self.is_overload(group) || group.has_elections() || is_placed_or_limited
     }
 
-    /// Returns an empty table whose caption ends with the groups' trials. It has the groups'
-    /// description, and the machine of their included runs, or of all their runs if there is none. A
-    /// note names their excluded runs.
-    pub(crate) fn table(
-        &self,
-        id: TableId,
-        caption: &str,
-        groups: &[&Group<'_>],
-        columns: &[Column],
-    ) -> Table {
-        let all_runs = || groups.iter().flat_map(|group| group.runs.iter().copied());
-        let mut runs: Vec<&Run> = all_runs().filter(|run| run.is_included()).collect();
-        if runs.is_empty() {
-            runs = all_runs().collect();
-        }
-        let mut notes: Vec<Text> = excluded_runs_note(groups).into_iter().collect();
-        notes.extend(load::reads_note(self, groups).map(Text::plain));
-        let description = Description::new(self, groups, &Scope::of_columns(columns));
-        Table {
-            set_up: description.short(),
-            conditions: machine::conditions(
-                description.beyond_short(),
-                machine::describe(self.data, &runs),
-            ),
-            notes,
-            facts: notes::shown(&[], groups).rows,
-            caveats: caveats::sentences(self, groups),
-            ..Table::new(
-                id,
-                Text::parse(caption).then(trials::in_caption(groups)),
-                columns,
-            )
-        }
-    }
-
-    /// Describes the groups of a report's plot, whose lines or bars tell them apart.
-    pub(crate) fn figure_set_up(&self, groups: &[&Group<'_>]) -> String {
-        Description::new(self, groups, &Scope::with_differences()).short()
-    }
-
     /// Returns the groups that are wanted, in their order.
     pub(crate) fn select(&self, is_wanted: impl Fn(&Group<'a>) -> bool) -> Vec<&Group<'a>> {
         self.groups
@@ -416,15 +362,6 @@ pub(crate) fn by_workload<'c, 'a>(
     groups.chunk_by(|one, other| one.config().workload == other.config().workload)
 }
 
-/// Says what the ratios between these groups come from. Trials from different directories did not
-/// run side by side.
-pub(crate) fn kind_of_trials(groups: &[&Group<'_>]) -> &'static str {
-    match distinct(groups.iter().map(|group| group.directory())).len() {
-        0 | 1 => "paired trials",
-        _ => "trials that are paired only within a directory",
-    }
-}
-
 /// Keeps the items from the first directory that has any. That directory decides the answers of a
 /// report.
 pub(crate) fn keep_first_directory<T>(
@@ -434,31 +371,4 @@ pub(crate) fn keep_first_directory<T>(
     let first = items.iter().map(&directory).min();
     items.retain(|item| Some(directory(item)) == first);
     items
-}
-
-/// Takes the reason of each run, and counts the runs that share one: `2 runs (its audit failed)`.
-pub(crate) fn runs_by_reason(reasons: impl Iterator<Item = String>) -> Vec<String> {
-    let count = |same: &Vec<String>| format!("{} ({})", pluralize(same.len(), "run"), same[0]);
-    grouped_by(reasons, String::clone)
-        .iter()
-        .map(count)
-        .collect()
-}
-
-/// Names the groups' excluded runs, with the reasons.
-pub(crate) fn excluded_runs_note(groups: &[&Group<'_>]) -> Option<Text> {
-    let runs = groups.iter().flat_map(|group| &group.runs);
-    let invalid = runs.filter(|run| is_excluded(run));
-    let invalid = distinct(invalid.map(|run| (&run.name, invalid_reason_in_words(run))));
-    if invalid.is_empty() {
-        return None;
-    }
-    let parts = if invalid.len() <= MAX_NAMED_RUNS {
-        let named = |(name, reason)| format!("{name} ({reason})");
-        invalid.into_iter().map(named).collect()
-    } else {
-        runs_by_reason(invalid.into_iter().map(|(_, reason)| reason))
-    };
-    let parts = parts.join(", ");
-    Some(Text::warning(format!("Excluded as invalid: {parts}.")))
 }

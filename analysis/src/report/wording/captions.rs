@@ -1,0 +1,99 @@
+//! What the tables and plots of a [`Context`] say about their set-up, trials and excluded runs.
+
+use super::cells::{doubts_on, invalid_reason_in_words, is_excluded};
+use super::description::{Description, Scope};
+use super::phrases::pluralize;
+use super::{caveats, load, machine, notes, trials};
+use crate::groups::group::Group;
+use crate::input::run::Run;
+use crate::lists::{distinct, grouped_by};
+use crate::report::context::Context;
+use crate::report::document::{Column, Doubt, Table, TableId, Text};
+
+/// A note lists up to this many invalid runs by name. Above that, it only counts them.
+const MAX_NAMED_RUNS: usize = 4;
+
+impl Context<'_> {
+    /// Returns an empty table whose caption ends with the groups' trials. It has the groups'
+    /// description, and the machine of their included runs, or of all their runs if there is none. A
+    /// note names their excluded runs.
+    pub(crate) fn table(
+        &self,
+        id: TableId,
+        caption: &str,
+        groups: &[&Group<'_>],
+        columns: &[Column],
+    ) -> Table {
+        let all_runs = || groups.iter().flat_map(|group| group.runs.iter().copied());
+        let mut runs: Vec<&Run> = all_runs().filter(|run| run.is_included()).collect();
+        if runs.is_empty() {
+            runs = all_runs().collect();
+        }
+        let mut notes: Vec<Text> = excluded_runs_note(groups).into_iter().collect();
+        notes.extend(load::reads_note(self, groups).map(Text::plain));
+        let description = Description::new(self, groups, &Scope::of_columns(columns));
+        Table {
+            set_up: description.short(),
+            conditions: machine::conditions(
+                description.beyond_short(),
+                machine::describe(self.data, &runs),
+            ),
+            notes,
+            facts: notes::shown(&[], groups).rows,
+            caveats: caveats::sentences(self, groups),
+            ..Table::new(
+                id,
+                Text::parse(caption).then(trials::in_caption(groups)),
+                columns,
+            )
+        }
+    }
+
+    /// Describes the groups of a report's plot, whose lines or bars tell them apart.
+    pub(crate) fn figure_set_up(&self, groups: &[&Group<'_>]) -> String {
+        Description::new(self, groups, &Scope::with_differences()).short()
+    }
+
+    /// Returns the doubts that one run casts on its configuration.
+    pub(crate) fn doubts_of_run(&self, run: &Run) -> Vec<Doubt> {
+        let mut alone = Group::new(vec![run]);
+        alone.inherit_distortions(&self.groups);
+        doubts_on(&run.name, alone.distortions())
+    }
+}
+
+/// Says what the ratios between these groups come from. Trials from different directories did not
+/// run side by side.
+pub(crate) fn kind_of_trials(groups: &[&Group<'_>]) -> &'static str {
+    match distinct(groups.iter().map(|group| group.directory())).len() {
+        0 | 1 => "paired trials",
+        _ => "trials that are paired only within a directory",
+    }
+}
+
+/// Takes the reason of each run, and counts the runs that share one: `2 runs (its audit failed)`.
+pub(crate) fn runs_by_reason(reasons: impl Iterator<Item = String>) -> Vec<String> {
+    let count = |same: &Vec<String>| format!("{} ({})", pluralize(same.len(), "run"), same[0]);
+    grouped_by(reasons, String::clone)
+        .iter()
+        .map(count)
+        .collect()
+}
+
+/// Names the groups' excluded runs, with the reasons.
+pub(crate) fn excluded_runs_note(groups: &[&Group<'_>]) -> Option<Text> {
+    let runs = groups.iter().flat_map(|group| &group.runs);
+    let invalid = runs.filter(|run| is_excluded(run));
+    let invalid = distinct(invalid.map(|run| (&run.name, invalid_reason_in_words(run))));
+    if invalid.is_empty() {
+        return None;
+    }
+    let parts = if invalid.len() <= MAX_NAMED_RUNS {
+        let named = |(name, reason)| format!("{name} ({reason})");
+        invalid.into_iter().map(named).collect()
+    } else {
+        runs_by_reason(invalid.into_iter().map(|(_, reason)| reason))
+    };
+    let parts = parts.join(", ");
+    Some(Text::warning(format!("Excluded as invalid: {parts}.")))
+}
