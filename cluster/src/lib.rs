@@ -34,6 +34,22 @@
 //! - TLS and tokens: `tls/`, `http/guard.rs`;
 //! - [`testbed`], which emulates a slow network and disk, and simulates clusters.
 //!
+//! # Modules
+//!
+//! Each module uses only those that this table lists before it.
+//!
+//! | module | subject |
+//! |---|---|
+//! | [`descriptors`], [`usage`] | the open files, CPU time and memory of a process |
+//! | [`shell`] | commands that a user can paste |
+//! | [`chat`] | the state machine |
+//! | [`env`](mod@env) | clock, disk, network, threads and randomness |
+//! | [`tls`] | certificates and tokens |
+//! | [`log`] | the log and its checkpoints |
+//! | [`http`], [`client`] | the HTTP interface, and a client for administration |
+//! | [`node`] | a replica: the actors around the Raft core |
+//! | [`testbed`] | slow networks and disks, and simulated clusters |
+//!
 //! # Entry points
 //!
 //! | item | use | example |
