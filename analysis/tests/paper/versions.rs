@@ -148,20 +148,6 @@ fn programs_without_interleaved_trials_are_not_versions() {
 }
 
 #[test]
-fn a_main_tex_without_the_versions_section_gets_a_note() {
-    let dir = tempfile::tempdir().unwrap();
-    let paths = [versions(dir.path())];
-    let out = dir.path().join("paper");
-    let has_note = || {
-        let notes = crate::write_default_paper(&paths, &out).unwrap().left_out;
-        notes.concat().contains("main.tex lacks")
-    };
-    assert!(!has_note());
-    fs::write(out.join("main.tex"), "\\documentclass{article}").unwrap();
-    assert!(has_note());
-}
-
-#[test]
 fn an_rtt_sweep_gets_a_plot_and_no_redundant_throughput_table() {
     let dir = tempfile::tempdir().unwrap();
     let variants = [0, 20, 80].map(|ms: u32| -> Variant {

@@ -15,31 +15,14 @@ pub(super) const PAGE_MARK: &str = "<meta name=\"generator\" content=\"telegraft
 /// The beginning of each table's LaTeX file.
 pub(super) const TEX_BEGINNING: &str = "% Needs \\usepackage{";
 
-/// Sections that each `report.md` had before the mark was introduced.
-const LEGACY_SECTIONS: [&str; 2] = ["\n## In short\n", "\n## Findings\n"];
-
 /// Whether the file is the `report.md` of a report.
 pub(super) fn is_markdown(path: &Path) -> bool {
-    head(path).is_some_and(|head| {
-        // An editor may have changed the line breaks.
-        let head = head.replace('\r', "");
-        let title = head
-            .lines()
-            .next()
-            .and_then(|line| line.strip_prefix("# Telegraft"));
-        let has_title = title.is_some_and(|rest| rest.is_empty() || rest.starts_with([':', ',']));
-        head.contains(MARKDOWN_MARK)
-            || has_title && LEGACY_SECTIONS.iter().any(|section| head.contains(section))
-    })
+    head(path).is_some_and(|head| head.contains(MARKDOWN_MARK))
 }
 
 /// Whether the file is the `report.html` of a report.
 pub(super) fn is_page(path: &Path) -> bool {
-    head(path).is_some_and(|head| {
-        let is_legacy_page = head.contains("<title>Telegraft")
-            && head.contains("<meta http-equiv=\"Content-Security-Policy\"");
-        head.contains(PAGE_MARK) || is_legacy_page
-    })
+    head(path).is_some_and(|head| head.contains(PAGE_MARK))
 }
 
 /// Whether the file is a plot of a report: the first element of an SVG has the plots' class, and

@@ -18,12 +18,6 @@ use crate::report::query::command::shell_word;
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::summary;
 
-const MISSING_VERSIONS_SECTION: &str = "main.tex lacks the section \"Before and after\". Add \\input{generated/versions-answer} to it, and the \
-    same for versions-figure and versions-table.";
-
-const MISSING_EXPERIMENTS: &str = "main.tex lacks \\input{generated/experiments}, so the paper has no subsections on the experiments. \
-    Add that line before the threats to validity.";
-
 /// Lists directories as the user gave them. The searches of one `find-max` count as one.
 fn paths(data: &Data, directories: &[usize]) -> String {
     let sources = directories.iter().map(|at| &data.sources[*at]);
@@ -262,20 +256,4 @@ fn how_to_move(author: &AuthorFiles, role: Role, id: &str, claimant: &Name) -> S
         "No experiment inputs {}. If it is about {new_id}, {step}",
         role.file(id)
     )
-}
-
-/// The author's `main.tex` may be older than these sections.
-pub(super) fn on_main(
-    manuscript: &Manuscript<'_>,
-    has_versions: bool,
-    has_experiments: bool,
-) -> Vec<String> {
-    let mut notes = Vec::new();
-    if has_versions && !manuscript.inputs("versions-") {
-        notes.push(MISSING_VERSIONS_SECTION.to_owned());
-    }
-    if has_experiments && !manuscript.inputs("experiment") {
-        notes.push(MISSING_EXPERIMENTS.to_owned());
-    }
-    notes
 }

@@ -177,11 +177,6 @@ pub fn write_paper(
         advice::on_author_files(&author, &names),
         advice::on_copies(&author, &manuscript, &names),
         advice::on_former_experiments(&former),
-        advice::on_main(
-            &manuscript,
-            results.versions.is_some(),
-            !experiments.is_empty(),
-        ),
         present([criterion.map(|_| microbench::advice(&manuscript))]),
     ];
     sections.retain(|section| section.lacks_results(&data.subject, &experiments));

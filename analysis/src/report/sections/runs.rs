@@ -8,7 +8,7 @@ use crate::groups::limit::{Limit, limit, limiting_host};
 use crate::input::data::Data;
 use crate::input::run::{Run, non_default_values};
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Table, TableId, Text, UNKNOWN, are_unknown};
+use crate::report::document::{Cell, Column, Table, TableId, Text, UNKNOWN};
 use crate::report::wording::cells::{ms, run_name};
 use crate::report::wording::description::{Description, Scope};
 
@@ -116,8 +116,7 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
     if !has_measurements {
         table.rows.clear();
     }
-    // Users' documents may name the generator's CPU, so the files keep it.
-    table.without_columns(|column, cells| are_unknown(cells) && column.key != "generator_cpu_cores")
+    table
 }
 
 fn steady_state(run: &Run, text: &str) -> Cell {

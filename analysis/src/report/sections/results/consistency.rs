@@ -13,9 +13,7 @@ use crate::input::system::has_system_file;
 use crate::lists::{distinct, grouped_by};
 use crate::prose::{listed, text_if};
 use crate::report::context::Context;
-use crate::report::document::{
-    Cell, Column, Role, Table, TableId, Text, are_unknown, explanations,
-};
+use crate::report::document::{Cell, Column, Role, Table, TableId, Text, explanations};
 use crate::report::wording::audit::{
     Audit, Retention, finding, replicas_audited_in_part, systems_audited_in_part,
 };
@@ -274,15 +272,6 @@ fn table_with_rows(context: &Context<'_>, groups: &[&Group<'_>], rows: Vec<Vec<C
         table.notes.push(Text::plain(
             "Without positions.csv, the lag is unknown if a replica was killed or paused.",
         ));
-        return table;
     }
-    // Users' documents may name the columns on followers, so the files keep them.
-    let with_followers = || scraped().filter(|run| run.config().replicas > 1);
-    table.without_columns(|column, cells| {
-        let is_kept = match &*column.key {
-            "stale_max_ms" => with_followers().any(|run| run.row(SEND).is_some()),
-            _ => with_followers().next().is_some(),
-        };
-        are_unknown(cells) && !is_kept
-    })
+    table
 }

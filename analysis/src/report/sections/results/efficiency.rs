@@ -12,7 +12,7 @@ use crate::input::op::{ALL, SEND};
 use crate::input::run::Run;
 use crate::number::mean;
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown, explanations};
+use crate::report::document::{Cell, Column, Table, TableId, Text, explanations};
 use crate::report::wording::cells::{self, estimate};
 use crate::stats::MIN_TRIALS;
 
@@ -96,32 +96,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     if has_faults {
         table.notes.push(Text::plain(FAULTS_NOTE));
     }
-    table.without_columns(|column, cells| {
-        let mut groups = context.groups.iter();
-        are_unknown(cells) && !groups.any(|group| has_source(group, &column.key))
-    })
-}
-
-/// Whether the group's runs have the raw data of a column. Users' documents may name the column
-/// then, so the files keep it even if it has only dashes.
-fn has_source(group: &Group<'_>, key: &str) -> bool {
-    let count = |has_it: fn(&Run) -> bool| {
-        let runs = group.included_runs.iter();
-        runs.filter(|run| has_it(run)).count()
-    };
-    let with_cpu = count(|run| run.config().cluster_cpu_cores > 0.0);
-    match key {
-        "ops_per_cpu_s" => with_cpu > 0,
-        "ops_per_cpu_s_95" => with_cpu >= MIN_TRIALS,
-        "log_bytes_per_message" | "messages_per_fdatasync" => {
-            count(|run| run.has_counters() && run.row(SEND).is_some()) > 0
-        }
-        "leader_cpu_us" => {
-            count(|run| run.has_counters() || (run.has_faults() && run.cluster.is_some())) > 0
-        }
-        "memory_mb" => count(Run::has_counters) > 0,
-        _ => !group.included_runs.is_empty(),
-    }
+    table
 }
 
 /// Returns the growth of a replica's `counter` for each message.

@@ -14,9 +14,7 @@ use crate::lists::{distinct, grouped_by};
 use crate::number::{Number, sig3};
 use crate::prose::{capitalized, listed, span, text_if};
 use crate::report::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
-use crate::report::document::{
-    Cell, Column, Role, Table, TableId, Text, are_unknown, explanations,
-};
+use crate::report::document::{Cell, Column, Role, Table, TableId, Text, explanations};
 use crate::report::sections::finding::{Finding, Qualifiers, after_faults, names};
 use crate::report::wording::cells;
 use crate::report::wording::labels::label_among;
@@ -226,15 +224,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         + &text_if(lacks_writes, NO_WRITES_CAPTION)
         + &text_if(has_catch_ups, CATCH_UP_CAPTION);
     table.prepend_caption(&caption);
-    // Outages of 0 ms have no confidence interval, but users' documents may name its column.
-    let most_trials = groups.iter().map(|group| group.included_runs.len()).max();
-    let keeps_interval = has_trials_without_outage && most_trials >= Some(stats::MIN_TRIALS);
-    table.without_columns(|column, cells| match column.key.as_ref() {
-        "failover_ms" if has_unknown || lacks_writes => false,
-        "failover_95_ms" if keeps_interval => false,
-        "failover_trials_ms" if has_unknown && most_trials > Some(1) => false,
-        _ => are_unknown(cells),
-    })
+    table
 }
 
 /// Names the faults of each workload. The table has their outages.

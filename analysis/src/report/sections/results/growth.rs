@@ -25,7 +25,7 @@ fn columns() -> [Column; 10] {
     [
         Column::text("workload", "workload"),
         Column::text("system", "system"),
-        Column::text("meanwhile", "task").labelled(&[("no additional work", "none")]),
+        Column::text("meanwhile", "task"),
         Column::number("entries", "log entries", ""),
         Column::number("took_s", "duration", "s"),
         Column::number("p50_ms", "median per-second p50", "ms").of(Metric::P50),
@@ -156,7 +156,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             let [p50_ratio, p99_ratio] =
                 task.and_then(|task| ratios(run, task)).unwrap_or_default();
             let values = [
-                Cell::text(task.map_or("no additional work".to_owned(), |task| task.to_string())),
+                Cell::text(task.map_or("none".to_owned(), |task| task.to_string())),
                 result.entries.map_or(Cell::Unknown, Cell::count),
                 Cell::number(result.duration_s),
                 latency_cell(result.p50_ms),

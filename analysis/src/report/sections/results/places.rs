@@ -115,12 +115,12 @@ impl<'c, 'a> Row<'c, 'a> {
     }
 
     /// Describes all replicas: `virginia, ohio (fsync 50 ms), tokyo`.
-    fn replicas(&self, spell_site: fn(&str) -> String, disk: &str) -> String {
+    fn replicas(&self, spell_site: fn(&str) -> String) -> String {
         let named =
             (1..=self.group.config().replicas as u64).map(|id| match self.places.slow_disk() {
                 Some((slow, time)) if slow == id => {
                     format!(
-                        "{} ({disk} {} ms)",
+                        "{} (fsync {} ms)",
                         self.replica(id, spell_site),
                         all_digits(to_ms(time))
                     )
@@ -403,17 +403,14 @@ pub(crate) fn table_with(context: &Context<'_>, spell_site: fn(&str) -> String) 
     if is_unreliable(&rows) {
         table.notes.push(Text::plain(UNRELIABLE));
     }
-    let mut labels = Vec::new();
     for row in &rows {
-        let [id, label] = ["syncs of", "fsync"].map(|disk| row.replicas(spell_site, disk));
-        labels.push((id.clone(), label));
         let site = row
             .places
             .clients()
             .map(|site| format!(" in {}", spell_site(site)));
         table.about(&[row.group]).row(vec![
             Cell::text(row.operation()),
-            Cell::text(id).with_doubts(doubts(&[row.group])),
+            Cell::text(row.replicas(spell_site)).with_doubts(doubts(&[row.group])),
             Cell::text(row.replica(row.places.leader(), spell_site)),
             Cell::text(row.group.config().clients.to_string() + &site.unwrap_or_default()),
             Cell::text(row.replica(row.entry_replica, spell_site)),
@@ -423,6 +420,5 @@ pub(crate) fn table_with(context: &Context<'_>, spell_site: fn(&str) -> String) 
             Cell::number(Some(to_ms(row.slowest))).only_if(row.kind == Kind::Send),
         ]);
     }
-    table.columns[1].labels = labels;
     table.without_empty_columns()
 }

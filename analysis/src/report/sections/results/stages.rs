@@ -118,7 +118,6 @@ pub(crate) fn with_stages<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = with_stages(context);
     let mut table = context.table(TableId::Stages, CAPTION, &groups, &COLUMNS);
-    let has_ranges = groups.iter().any(|group| group.included_runs.len() > 1);
     for group in groups {
         let means = means(group);
         let times_ms = [
@@ -131,6 +130,5 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         values.push(cells::range(&group.per_trial(commit_p99_ms)));
         table.group_row(group, values);
     }
-    // The files keep the other columns, because users' documents may name them.
-    table.without_columns(|column, _| column.key == "commit_p99_ms" && !has_ranges)
+    table
 }

@@ -19,7 +19,7 @@ use crate::input::run::{Run, sum};
 use crate::number::{Number, all_digits, mean, sig3};
 use crate::prose::{listed, text_if};
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Table, TableId, Text, are_unknown};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::caveats::{far_behind, lag, workload_and_load};
 use crate::report::wording::cells;
 use crate::report::wording::phrases;
@@ -210,7 +210,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             .collect()
     };
     let has_settings = groups.iter().any(|group| !settings(group).is_empty());
-    let has_followers = groups.iter().any(|group| group.config().replicas > 1);
     let mut table = context.table(TableId::Actors, &caption, &groups, &COLUMNS);
     for group in groups {
         let row = group.config();
@@ -244,11 +243,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             p99_ci,
         ]);
     }
-    // Users' documents may name these columns, so the files keep them.
-    table.without_columns(|column, cells| {
-        let is_kept = column.key == "batch" || (column.key == "lag_entries" && has_followers);
-        are_unknown(cells) && !is_kept
-    })
+    table
 }
 
 /// Returns a narrower table, with each confidence interval beside its value.
