@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use telegraft_analysis::report::precision_reached;
 use telegraft_formats::results::ResultsError;
+use telegraft_formats::shell::shell_word;
 use telegraft_formats::suite::{Overrides, SuiteError, parse_fault};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::{Fault, counted};
@@ -226,7 +227,7 @@ fn resume_options(job: &Job) -> String {
         options += &format!(" {}", hosts.options);
     }
     if let Some(path) = &job.baseline {
-        options += &format!(" --baseline-bin {}", output::shell_word(path));
+        options += &format!(" --baseline-bin {}", shell_word(path));
     }
     options
 }
@@ -244,7 +245,7 @@ fn with_advice(error: JobError, resume_options: &str) -> Failure {
             if source.kind() == ErrorKind::DirectoryNotEmpty
                 && path.join("suite.toml").exists() =>
         {
-            let directory = output::shell_word(path);
+            let directory = shell_word(path);
             Failure::failed(format!(
                 "{error}. Give another --out, or remove the directory. If an interrupted `bench` left it, continue with: telegraft bench --resume {directory}{resume_options}"
             ))
@@ -283,7 +284,7 @@ fn notes(outcome: &SuiteTotals, resume_options: &str, quiet: bool) -> Vec<String
             notes.push(format!("Nothing was missing: the results have {kept}."));
         }
     }
-    let directory = output::shell_word(&outcome.directory);
+    let directory = shell_word(&outcome.directory);
     for system in &outcome.missing {
         notes.push(format!(
             "{system} is missing in the results. Once it is installed: telegraft bench --resume {directory}{resume_options}"

@@ -43,9 +43,3 @@ pub(crate) fn terminal_width() -> Option<usize> {
     let (terminal_size::Width(columns), _) = terminal_size::terminal_size_of(io::stdout())?;
     Some(usize::from(columns))
 }
-
-/// Returns a path as a shell reads it, for commands that a user can copy.
-pub(crate) fn shell_word(path: &Path) -> String {
-    let text = path.display().to_string();
-    shlex::try_quote(&text).map_or(text.clone(), Into::into)
-}

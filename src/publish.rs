@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use telegraft_analysis::AnalysisError;
 use telegraft_analysis::report::{self, Arguments, Draft};
 use telegraft_formats::results::{ResultDir, ResultsError, RunVerdict};
+use telegraft_formats::shell::shell_word;
 use telegraft_types::say;
 
 use crate::args::Format;
@@ -121,7 +122,7 @@ fn write(draft: &Draft, directories: &[PathBuf], out: &Path) -> Result<(), Failu
 /// Returns the command that reports on `directories`, for the user to copy.
 pub(crate) fn report_command(directories: &[PathBuf], options: &[&str]) -> String {
     let mut words = vec!["telegraft report".to_owned()];
-    words.extend(directories.iter().map(|path| output::shell_word(path)));
+    words.extend(directories.iter().map(|path| shell_word(path)));
     words.extend(options.iter().map(|&option| option.to_owned()));
     words.join(" ")
 }

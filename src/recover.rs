@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use telegraft_cluster::log::{IdentityError, LogError};
 use telegraft_cluster::node::{NodeError, Survivor};
+use telegraft_formats::shell::shell_word;
 
 use crate::exit::{Exit, Failure};
 use crate::{output, tracing_setup};
@@ -45,7 +46,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
             "{error}. Nothing was changed. Copy the directory again, or use another replica.
 If there is no better copy, pad the file with zeros, and run this command again. ⚠ The messages after the cut are lost.
   truncate -s +{padding_bytes} {}",
-            output::shell_word(path)
+            shell_word(path)
         )),
         other => other.into(),
     })?;
@@ -61,7 +62,7 @@ If there is no better copy, pad the file with zeros, and run this command again.
     if !survivor.members.all().contains_key(&id) {
         return Err(NodeError::NotAMember(id).into());
     }
-    let directory = output::shell_word(&args.data_dir);
+    let directory = shell_word(&args.data_dir);
     if !args.yes {
         output::print(&format!(
             "

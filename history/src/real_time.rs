@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 use crate::op::Consistency;
-use crate::room_reads::{capitalized, read_name};
+use crate::room_reads::read_name;
 use crate::rule::Rule;
 use crate::seq_table::SeqTable;
 use crate::store::{Owner, Read, Send, SendOutcome, Store};
@@ -247,13 +247,13 @@ impl RealTimeChecker<'_> {
     /// At the invocation of a linearizable or lease read, checks that its applied index covers all indexes known so far.
     fn check_fresh_read(&mut self, page: &Page) {
         let applied = page.applied_index;
-        let read = || capitalized(read_name(page.consistency));
+        let read = || read_name(page.consistency);
         let found = &mut *self.found;
         if applied < self.sent.log_index {
             let Claim { log_index, line } = self.sent;
             found.add(Rule::AppliedIndex, &[line, Some(page.complete)], || {
                 format!(
-                    "{} is served at applied index {applied}, but log index {log_index} was acknowledged \
+                    "A {} is served at applied index {applied}, but log index {log_index} was acknowledged \
                          before it began.",
                     read()
                 )
@@ -262,7 +262,7 @@ impl RealTimeChecker<'_> {
             let Claim { log_index, line } = self.read;
             found.add(Rule::BackwardsRead, &[line, Some(page.complete)], || {
                 format!(
-                    "{} is served at applied index {applied}, but another read was served at {log_index} \
+                    "A {} is served at applied index {applied}, but another read was served at {log_index} \
                          before it began.",
                     read()
                 )
@@ -271,7 +271,7 @@ impl RealTimeChecker<'_> {
             let Claim { log_index, line } = self.digest;
             found.add(Rule::AppliedIndex, &[line, Some(page.complete)], || {
                 format!(
-                    "{} is served at applied index {applied}, but a replica had applied log index \
+                    "A {} is served at applied index {applied}, but a replica had applied log index \
                          {log_index} before it began.",
                     read()
                 )

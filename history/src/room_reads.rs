@@ -172,16 +172,16 @@ fn report_missing(
         if lost && store.is_interrupted {
             found.add_once(Rule::StaleRead, message, &[ack, Some(page.complete)], || {
                 format!(
-                    "{} of room {name} misses seq {seq}, which was acknowledged before it began. The run was \
+                    "A {} of room {name} misses seq {seq}, which was acknowledged before it began. The run was \
                      interrupted before its final reads, so it is unknown whether the message still exists.",
-                    capitalized(read_name(page.consistency))
+                    read_name(page.consistency)
                 )
             });
         } else if lost {
             found.add_once(Rule::Lost, message, &[ack, Some(page.complete)], || {
                 let more = seq_table.rooms[page.room].acknowledged_above(page.last()).count();
                 format!(
-                    "A message was acknowledged at seq {seq} of room {name}, but is lost: {} that began \
+                    "A message was acknowledged at seq {seq} of room {name}, but is lost: a {} that began \
                      afterwards misses it. ({more} acknowledged messages are above seq {}, where that read \
                      ends.)",
                     read_name(page.consistency),
@@ -191,8 +191,8 @@ fn report_missing(
         } else {
             found.add(Rule::StaleRead, &[ack, Some(page.complete)], || {
                 format!(
-                    "{} of room {name} misses seq {seq}, which was acknowledged before it began.",
-                    capitalized(read_name(page.consistency))
+                    "A {} of room {name} misses seq {seq}, which was acknowledged before it began.",
+                    read_name(page.consistency)
                 )
             });
         }
@@ -215,16 +215,8 @@ fn is_behind(store: &Store, read: &Read, message: MessageIndex) -> bool {
 /// Names a read of this consistency.
 pub(crate) fn read_name(consistency: Consistency) -> &'static str {
     match consistency {
-        Consistency::Linearizable => "a linearizable read",
-        Consistency::Lease => "a lease read",
-        Consistency::Local => "a local read",
+        Consistency::Linearizable => "linearizable read",
+        Consistency::Lease => "lease read",
+        Consistency::Local => "local read",
     }
-}
-
-/// Capitalizes the first letter, for the beginning of a sentence.
-pub(crate) fn capitalized(text: &str) -> String {
-    let mut chars = text.chars();
-    chars.next().map_or_else(String::new, |first| {
-        first.to_uppercase().chain(chars).collect()
-    })
 }

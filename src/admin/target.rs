@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::Path;
 
-use crate::output::shell_word;
+use telegraft_formats::shell::shell_word;
 
 /// `--target` and `--certs`, as a shell needs them.
 #[derive(Debug)]
@@ -11,14 +11,7 @@ pub(crate) struct TargetOptions(String);
 
 impl TargetOptions {
     pub(crate) fn new(urls: &[String], certs: Option<&Path>) -> Self {
-        let urls = urls.join(",");
-        // A shell takes the brackets of an IPv6 address for a pattern. Commas need no quotes, but `shell_word` adds them.
-        let is_plain = |char: char| char.is_ascii_alphanumeric() || ":/.,-_".contains(char);
-        let mut options = if urls.chars().all(is_plain) {
-            format!("--target {urls}")
-        } else {
-            format!("--target {}", shell_word(Path::new(&urls)))
-        };
+        let mut options = format!("--target {}", shell_word(urls.join(",")));
         if let Some(directory) = certs {
             options += &format!(" --certs {}", shell_word(directory));
         }

@@ -6,6 +6,7 @@
 //! much for that rule, so it can be a regression, but never makes a check incomplete.
 
 use telegraft_formats::results::{Reason, Row as _, RunRow};
+use telegraft_formats::workload::counted;
 
 use super::comparison::{Compared, Comparison};
 use super::judgement::{Judgement, Regressions};
@@ -17,7 +18,6 @@ use super::write::describe_row;
 use crate::lists::distinct;
 use crate::number::sig3;
 use crate::prose::listed;
-use crate::report::wording::phrases::pluralize;
 use crate::stats::{ALPHA, Better, MIN_TRIALS, Verdict};
 
 impl Comparison {
@@ -133,7 +133,7 @@ impl Comparison {
         if let Some(drift) = drift
             && ambiguous_rows > 0
         {
-            let rows = pluralize(ambiguous_rows, "row");
+            let rows = counted(ambiguous_rows, "row");
             let effect = if speed_ratio < 1.0 { "explain" } else { "hide" };
             let change = self.describe_drift(drift);
             let line = format!("{change}, which may {effect} a regression in {rows}");
@@ -225,7 +225,7 @@ impl Comparison {
                 } else {
                     "they must share"
                 };
-                let trials_a = pluralize(trials_a, "usable trial");
+                let trials_a = counted(trials_a, "usable trial");
                 format!(
                     "{configuration}: {trials_a} in {a} and {trials_b} in {b}; {requirement} {MIN_TRIALS}"
                 )

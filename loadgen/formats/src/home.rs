@@ -5,6 +5,8 @@ use std::env;
 use std::path::{self, Component, Path, PathBuf};
 use std::sync::LazyLock;
 
+use crate::shell::shell_word;
+
 static HOME: LazyLock<Home> = LazyLock::new(|| Home::new(env::home_dir()));
 
 /// Replaces the home directory in each path of a text by `~`.
@@ -18,8 +20,8 @@ pub fn shown(path: &Path) -> String {
 }
 
 /// Returns a path as a word for a shell, with `~` for the home directory.
-pub fn shell_word(path: &Path) -> String {
-    HOME.shell_word(path)
+pub fn shown_for_shell(path: &Path) -> String {
+    HOME.shown_for_shell(path)
 }
 
 /// Returns the path under which the files in `directory` refer to `file`: a relative one, or
@@ -57,15 +59,11 @@ impl Home {
         spellings.fold(text.to_owned(), |text, home| abbreviate(&text, home))
     }
 
-    fn shell_word(&self, path: &Path) -> String {
-        let quoted = |path: &Path| {
-            let text = path.to_string_lossy();
-            shlex::try_quote(&text).map_or(text.to_string(), Into::into)
-        };
+    fn shown_for_shell(&self, path: &Path) -> String {
         // A shell expands only a `~` outside quotes.
         match self.0.iter().find_map(|home| path.strip_prefix(home).ok()) {
-            Some(rest) => format!("~/{}", quoted(rest)),
-            None => quoted(path),
+            Some(rest) => format!("~/{}", shell_word(rest)),
+            None => shell_word(path),
         }
     }
 
@@ -143,7 +141,7 @@ mod tests {
             assert_eq!(home.hide(text), hidden);
         }
         assert_eq!(Home::new(Some("/".into())).hide("/a / b"), "/a / b");
-        let word = home.shell_word(Path::new("/home/ada/my raft/a.toml"));
+        let word = home.shown_for_shell(Path::new("/home/ada/my raft/a.toml"));
         assert_eq!(word, "~/'my raft/a.toml'");
     }
 

@@ -8,6 +8,7 @@
 //! | module | subject |
 //! |---|---|
 //! | [`encoding`] | bytes as text |
+//! | [`shell`] | words of commands that a user can paste |
 //! | [`home`] | paths without the user's home directory |
 //! | [`csv_reader`] | CSV files as people save them |
 //! | [`workload`] | what clients do and when, and recordings of it |
@@ -28,6 +29,7 @@ pub mod home;
 pub mod places;
 pub mod results;
 pub mod settings;
+pub mod shell;
 pub mod suite;
 pub mod systems;
 pub mod workload;

@@ -1,5 +1,7 @@
 //! The result of the check for regressions in one sentence.
 
+use telegraft_formats::workload::counted;
+
 use super::change::ranges;
 use super::sentence::row_weight;
 use crate::compare::comparison::Comparison;
@@ -11,7 +13,6 @@ use crate::compare::stalls::Stalls;
 use crate::compare::trial::Statistic;
 use crate::number::{all_digits, percent_off, sig3};
 use crate::prose::listed;
-use crate::report::wording::phrases::pluralize;
 use crate::stats::{Better, Estimate, Verdict};
 
 impl Comparison {
@@ -66,7 +67,7 @@ impl Comparison {
         let mut text = String::new();
         let untested = self.outages().filter(|row| !row.is_tested()).count();
         if untested > 0 {
-            let configurations = pluralize(untested, "configuration");
+            let configurations = counted(untested, "configuration");
             text += &format!(" The write outage could not be tested in {configurations}.");
         }
         let longer = self

@@ -1,6 +1,6 @@
 //! The lines, legend and notes of a comparison's table, for the terminal and the Markdown page.
 
-use telegraft_formats::workload::SEEN;
+use telegraft_formats::workload::{SEEN, counted};
 
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::pairs::name;
@@ -13,7 +13,6 @@ use crate::lists::distinct;
 use crate::number::{Number, all_digits, sig3, signed_percent};
 use crate::prose::text_if;
 use crate::report::document::{Cell, Note, OutputKind, Shown};
-use crate::report::wording::phrases::pluralize;
 use crate::stats::{CONFIDENCE, confidence};
 
 const POOLING_NOTE: &str =
@@ -255,7 +254,7 @@ impl Comparison {
             None => String::new(),
         };
         let configuration = name(&pair.workload, &pair.system);
-        let trials_a = pluralize(trials_a, "trial");
+        let trials_a = counted(trials_a, "trial");
         format!(
             "{configuration}: {stalled_a} of {trials_a} stalled in {a}, and {stalled_b} of {trials_b} in {b}{range}"
         )

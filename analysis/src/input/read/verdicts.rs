@@ -7,7 +7,7 @@ use std::path::Path;
 
 use serde::de::DeserializeOwned;
 use telegraft_formats::results::stress::StressVerdict;
-use telegraft_formats::results::{Problem, ResultsError, SCHEMA_VERSION, is_mac_companion};
+use telegraft_formats::results::{Problem, is_mac_companion, parse_json};
 
 use super::{Directory, check_file};
 use crate::input::locate::VERDICTS;
@@ -92,26 +92,7 @@ fn read_verdict(directory: &Path, run_id: &str) -> Result<StressVerdict, Problem
 /// Reads a JSON file, unless it has a later format version.
 pub(super) fn json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<T, Problem> {
     let text = read_text(directory, file, MAX_BYTES)?;
-    let to_problem = |error: serde_json::Error| Problem {
-        line: u64::try_from(error.line()).ok().filter(|line| *line > 0),
-        ..Problem::of_file(file, error.to_string())
-    };
-    let json: serde_json::Value = serde_json::from_str(&text).map_err(to_problem)?;
-    let version = json
-        .get("schema_version")
-        .and_then(serde_json::Value::as_u64);
-    if let Some(version) = version
-        && version > u64::from(SCHEMA_VERSION)
-    {
-        return Err(ResultsError::Newer {
-            file: file.to_owned(),
-            line: 1,
-            found: version.to_string(),
-        }
-        .into());
-    }
-    // Parse the text again, because errors of the parsed value have no line.
-    serde_json::from_str(&text).map_err(to_problem)
+    Ok(parse_json(file, &text)?)
 }
 
 /// Returns the readable pictures of a run's violations.

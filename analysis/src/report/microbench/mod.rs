@@ -6,6 +6,7 @@ mod plots;
 use std::time::{Duration, SystemTime};
 
 use telegraft_formats::results::utc;
+use telegraft_formats::workload::counted;
 
 use crate::groups::pairing::Change;
 use crate::input::criterion::{Benchmark, Benchmarks};
@@ -13,7 +14,6 @@ use crate::lists::distinct;
 use crate::number::{sig3, signed_percent};
 use crate::prose::listed;
 use crate::report::document::{Block, Cell, Column, Document, Section, Table, Text};
-use crate::report::wording::phrases::pluralize;
 use crate::stats::Estimate;
 use group::{Group, groups, name, ratio, time, time_units};
 
@@ -35,15 +35,15 @@ pub(crate) fn compose(input: &Benchmarks, baseline: Option<&str>) -> (Document, 
     let mut lead = Section::new("", "");
     lead.blocks.push(Block::Answer(Text::plain(format!(
         "Criterion measured {} in {} {}.",
-        pluralize(benchmarks.len(), "benchmark"),
-        pluralize(groups.len(), "group"),
+        counted(benchmarks.len(), "benchmark"),
+        counted(groups.len(), "group"),
         period(benchmarks.iter().map(|benchmark| benchmark.measured_at))
     ))));
     let mut warnings: Vec<String> = stale_warning(benchmarks).into_iter().collect();
     if !input.incomplete.is_empty() {
         warnings.push(format!(
             "Skipped {}, probably from an interrupted cargo bench: {}.",
-            pluralize(input.incomplete.len(), "incomplete benchmark"),
+            counted(input.incomplete.len(), "incomplete benchmark"),
             listed(&input.incomplete, "and")
         ));
     }
@@ -150,7 +150,7 @@ fn group_names(benchmarks: &[&Benchmark]) -> String {
     );
     if names.len() > MAX_NAMES {
         let others = names.split_off(MAX_NAMES - 1);
-        names.push(pluralize(others.len(), "other group"));
+        names.push(counted(others.len(), "other group"));
     }
     listed(&names, "and")
 }
@@ -165,7 +165,7 @@ fn stale_warning(benchmarks: &[Benchmark]) -> Option<String> {
     Some(format!(
         "The benchmarks were measured at different times, so the code or the machine may differ. Earlier, {}: {} of {}.",
         period(earlier.iter().map(|benchmark| benchmark.measured_at)),
-        pluralize(earlier.len(), "benchmark"),
+        counted(earlier.len(), "benchmark"),
         group_names(earlier)
     ))
 }
@@ -183,7 +183,7 @@ fn baseline_warnings(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
     let mut sentences = Vec::new();
     for (affected, cause) in causes {
         if !affected.is_empty() {
-            let count = pluralize(affected.len(), "benchmark");
+            let count = counted(affected.len(), "benchmark");
             let groups = group_names(&affected);
             sentences.push(format!(
                 "The baseline {baseline:?} {cause} {count}, in {groups}."

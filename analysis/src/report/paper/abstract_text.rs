@@ -1,5 +1,7 @@
 //! Composes the paper's abstract from the set-up and the main conclusions.
 
+use telegraft_formats::workload::counted;
+
 use super::conclusions::{
     self, Conclusion, actor_design_conclusion, consensus_conclusion, replicas_conclusion,
 };
@@ -22,7 +24,6 @@ use crate::report::sections::results::latency::deliveries;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{failover, replicas};
 use crate::report::sections::warnings;
-use crate::report::wording::phrases::pluralize;
 use crate::report::wording::{caveats, cells, site};
 
 const ONE_MACHINE_EACH: &str = "In each run, the replicas and the load generator shared one machine, and communicated over loopback.";
@@ -45,7 +46,7 @@ pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> St
     let own_sentences = |some: &[Statement]| statements::own_sentences(some, &all);
 
     let unquoted = (experiments.len() > MAX_EXPERIMENTS).then(|| {
-        let others = pluralize(experiments.len() - MAX_EXPERIMENTS, "more experiment");
+        let others = counted(experiments.len() - MAX_EXPERIMENTS, "more experiment");
         format!("The conclusions also have the results of {others}.")
     });
     let mut ending = statements::shared_sentences(&all);

@@ -3,6 +3,8 @@
 use std::collections::HashSet;
 use std::path::Path;
 
+use telegraft_formats::shell::shell_word;
+
 use super::Results;
 use super::author::{AuthorFiles, Manuscript, Role};
 use super::experiments::subsection::Experiment;
@@ -14,7 +16,6 @@ use crate::prose::{listed, text_if};
 use crate::report::context::Context;
 use crate::report::outline::names::{Name, directory_name, macro_prefix};
 use crate::report::outline::{Entry, Outline, PartReport};
-use crate::report::query::command::shell_word;
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::summary;
 

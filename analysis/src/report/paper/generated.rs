@@ -1,7 +1,10 @@
 //! Replaces the files below `generated/`. It overwrites and removes only files that it wrote.
 
 use std::fs;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
+
+use telegraft_formats::results::replace_file;
 
 use crate::input::head::head;
 use crate::report::document::Figure;
@@ -45,11 +48,8 @@ pub(super) fn replace(directory: &Path, files: &[GeneratedFile]) -> Result<(), A
     for (path, file) in paths.iter().zip(files) {
         let parent = path.parent().unwrap_or(directory);
         fs::create_dir_all(parent).map_err(io_failure("make", parent))?;
-        let name = path.file_name().unwrap_or_default().display();
-        let temporary = parent.join(format!(".{name}.new"));
-        let written =
-            fs::write(&temporary, &file.content).and_then(|()| fs::rename(&temporary, path));
-        written.map_err(io_failure("write", path))?;
+        replace_file(path, |new| new.write_all(&file.content))
+            .map_err(io_failure("write", path))?;
     }
     remove_outdated(directory, &paths)
 }

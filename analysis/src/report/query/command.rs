@@ -1,20 +1,11 @@
 //! Writes the command lines that reports and errors suggest.
 
 use telegraft_formats::home;
+use telegraft_formats::shell::shell_word;
 
 use super::dataset::as_argument;
 use super::{Filter, PlotLayout, Query, TableLayout};
 use crate::prose::{join_non_empty, text_if};
-
-/// Quotes a word for a shell, unless that is unnecessary. The crate `shlex` would quote every
-/// `replicas=3,5` too, and these commands are there to be read.
-pub(crate) fn shell_word(text: &str) -> String {
-    let is_plain = |c: char| c.is_alphanumeric() || "=,.-_%+/".contains(c);
-    if !text.is_empty() && text.chars().all(is_plain) {
-        return text.to_owned();
-    }
-    format!("'{}'", text.replace('\'', r"'\''"))
-}
 
 pub(super) fn table(inputs: &[String], query: &Query, layout: &TableLayout) -> String {
     let options = [

@@ -3,7 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::command::shell_word;
+use telegraft_formats::shell::shell_word;
+
 use super::dataset::{
     Annotations, Dimension, DimensionKind, MetricInfo, Row, partition, with_unit,
 };

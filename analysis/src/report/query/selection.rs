@@ -2,8 +2,9 @@
 
 use telegraft_formats::results::ELECTION;
 use telegraft_formats::settings::Setting;
+use telegraft_formats::shell::shell_word;
+use telegraft_formats::workload::counted;
 
-use super::command::shell_word;
 use super::dataset::{
     Dataset, Dimension, DimensionKind, MetricInfo, MetricKind, Reading, Row, partition, same_name,
 };
@@ -16,7 +17,6 @@ use crate::input::op::Op;
 use crate::lists::{distinct, grouped_by};
 use crate::prose::listed;
 use crate::report::document::text::wrap;
-use crate::report::wording::phrases::pluralize;
 
 /// The most values of a tiebreak that `--list` shows.
 const MAX_LISTED: usize = 6;
@@ -244,7 +244,7 @@ impl<'a> Selection<'a> {
                     "and",
                 )
             } else {
-                pluralize(same.len(), "configuration")
+                counted(same.len(), "configuration")
             };
             format!("{subject}, because {reason}")
         };
@@ -505,7 +505,7 @@ impl<'a> Selection<'a> {
         if let dropped @ 1.. = before - self.rows.len() {
             self.left_out.push(format!(
                 "Left out: {} {reason}.",
-                pluralize(dropped, "configuration")
+                counted(dropped, "configuration")
             ));
         }
     }

@@ -5,6 +5,7 @@ use std::iter::zip;
 
 use telegraft_formats::results::{Environment, NOTHING};
 use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::counted;
 
 use crate::groups::group::Group;
 use crate::groups::settings::Aspect;
@@ -20,7 +21,6 @@ use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
 use crate::report::wording::hosts::{describe_cpu, memory};
 use crate::report::wording::load;
 use crate::report::wording::machine::values_by_directory;
-use crate::report::wording::phrases::pluralize;
 
 /// The properties of a directory's environment.
 const ENVIRONMENT: [(&str, OfEnvironment); 7] = [
@@ -228,9 +228,9 @@ pub(super) fn overview(context: &Context<'_>) -> Option<Text> {
     }
     Some(Text::plain(format!(
         "{} of {}{replicas}, with {} ({}): {} s of measured load.",
-        pluralize(runs.len(), "run"),
-        pluralize(context.groups.len(), "configuration"),
-        pluralize(workloads.len(), "workload"),
+        counted(runs.len(), "run"),
+        counted(context.groups.len(), "configuration"),
+        counted(workloads.len(), "workload"),
         workloads.join(", "),
         sig3(seconds),
     )))

@@ -5,6 +5,7 @@
 
 use telegraft_formats::results::ArrivalModel;
 use telegraft_formats::results::cause::Cause;
+use telegraft_formats::workload::counted;
 
 use super::warnings::advice;
 use crate::groups::causes::{CauseSummary, summarise};
@@ -19,7 +20,6 @@ use crate::prose::{capitalized, join_non_empty, listed, some_of, text_if};
 use crate::report::context::Context;
 use crate::report::wording::audience::Audience;
 use crate::report::wording::caveats::workload_and_load;
-use crate::report::wording::phrases::pluralize;
 
 /// A warning names up to this many configurations. Above that, it names only their workloads.
 const MAX_CONFIGURATIONS: usize = 2;
@@ -265,7 +265,7 @@ fn configuration_names(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<S
             let names = distinct(groups.iter().map(|group| workload_and_load(context, group)));
             listed(&names, "and")
         }
-        count if workloads.len() > MAX_WORKLOADS => pluralize(count, "configuration"),
+        count if workloads.len() > MAX_WORKLOADS => counted(count, "configuration"),
         count => format!("{count} configurations of {}", listed(&workloads, "and")),
     })
 }
@@ -276,7 +276,7 @@ fn slow_log_writes(stalls: &[Stall<'_>]) -> Option<String> {
     let stall = stalls
         .iter()
         .rfind(|stall| stall.replicas_with_slow_log_writes() > 0)?;
-    let replicas = pluralize(stall.replicas_with_slow_log_writes(), "replica");
+    let replicas = counted(stall.replicas_with_slow_log_writes(), "replica");
     let run = match stalls {
         [_] => "that run".to_owned(),
         _ => format!("a run that stalled for {} ms", sig3(stall.wait_ms)),

@@ -2,6 +2,7 @@
 //! and the main table.
 
 use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::counted;
 
 use super::answers::Question;
 use super::finding::{self, MAX_FINDINGS};
@@ -17,7 +18,6 @@ use crate::prose::listed;
 use crate::report::context::Context;
 use crate::report::document::{Block, Figure, Link, OPEN_PLOTS, Section, TableId, Text};
 use crate::report::wording::description::title;
-use crate::report::wording::phrases::pluralize;
 
 /// A headline names up to this many workloads or systems. Above that, it counts them.
 const MAX_NAMES: usize = 3;
@@ -31,7 +31,7 @@ pub(super) fn headline(context: &Context<'_>) -> Option<String> {
     let mut sizes = distinct(groups.iter().map(|group| group.config().replicas));
     sizes.sort_unstable();
     let mut text = match sizes[..] {
-        [only] => pluralize(only, "replica"),
+        [only] => counted(only, "replica"),
         [least, _, _, .., _, most] => format!("{least} to {most} replicas"),
         _ => listed(&sizes, "and") + " replicas",
     };
@@ -71,7 +71,7 @@ fn list_or_count(names: impl Iterator<Item = String>, noun: &str) -> String {
     let names = distinct(names);
     match names.len() {
         ..=MAX_NAMES => listed(&names, "and"),
-        many => pluralize(many, noun),
+        many => counted(many, noun),
     }
 }
 

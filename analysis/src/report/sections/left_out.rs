@@ -3,13 +3,14 @@
 
 use std::fmt;
 
+use telegraft_formats::workload::counted;
+
 use super::summary;
 use crate::groups::differences::changed;
 use crate::groups::group::Group;
 use crate::lists::distinct;
 use crate::prose::listed;
 use crate::report::context::Context;
-use crate::report::wording::phrases::pluralize;
 
 /// The most configurations that are named.
 const MAX_NAMED: usize = 3;
@@ -46,7 +47,7 @@ impl Hidden {
 /// For example `1 configuration (chat on telegraft ×5) differing in clients`.
 impl fmt::Display for Hidden {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&pluralize(self.names.len(), "configuration"))?;
+        f.write_str(&counted(self.names.len(), "configuration"))?;
         if self.names.len() <= MAX_NAMED {
             write!(f, " ({})", self.names.join("; "))?;
         }

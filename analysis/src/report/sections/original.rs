@@ -1,6 +1,7 @@
 //! Compares the results with those that the original Telegraft published.
 
 use telegraft_formats::results::RunRow;
+use telegraft_formats::workload::counted;
 
 use crate::groups::group::{Group, main_op};
 use crate::groups::metric::Metric;
@@ -10,7 +11,6 @@ use crate::number::Number;
 use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, invalid_reason_in_words};
-use crate::report::wording::phrases::pluralize;
 use crate::report::wording::{notes, trials};
 
 /// The published results, with their sources.
@@ -121,7 +121,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 if line.is_none() {
                     table.notes.push(Text::plain(format!(
                         "The original published nothing for {name} with {}.",
-                        pluralize(replicas, "replica")
+                        counted(replicas, "replica")
                     )));
                 }
             }

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use telegraft_formats::results::RunVerdict;
 use telegraft_formats::suite::{MOST_ROUNDS, precision_of};
+use telegraft_formats::workload::counted;
 
 use super::results::{replicas, settings, systems};
 use crate::groups::group::{Group, ceiling, main_op};
@@ -11,7 +12,6 @@ use crate::groups::pairing::difference;
 use crate::input::data::Data;
 use crate::number::{all_digits, percent_off};
 use crate::report::context::Context;
-use crate::report::wording::phrases::pluralize;
 
 /// Returns half the width of the widest 95 % interval that `bench --precision` narrows, as a
 /// fraction. It is infinite if a row has no interval, and `None` if no trial is valid.
@@ -105,7 +105,7 @@ fn shortfall(data: &Data, source: usize) -> Option<Shortfall> {
         "have a row without a CI".to_owned()
     };
     let end = if is_unfinished {
-        let rounds = pluralize(rounds as usize, "round");
+        let rounds = counted(rounds as usize, "round");
         format!("after {rounds}; finish it with `telegraft bench --resume`")
     } else {
         format!("after the maximum of {rounds} rounds")

@@ -1,5 +1,7 @@
 //! How to reproduce the results.
 
+use telegraft_formats::workload::counted;
+
 use crate::input::data::Source;
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
@@ -9,7 +11,6 @@ use crate::prose::text_if;
 use crate::report::context::Context;
 use crate::report::document::text::one_line;
 use crate::report::document::{Block, Section, Text};
-use crate::report::wording::phrases::pluralize;
 
 /// Returns the commands, and each distinct suite with the directories that use it.
 pub(crate) fn section(context: &Context<'_>) -> Section {
@@ -23,7 +24,7 @@ pub(crate) fn section(context: &Context<'_>) -> Section {
     section.paragraph(Text::plain(format!(
         "These results took {} s of load in {}, plus the time to start and audit each cluster.",
         rounded_seconds(seconds),
-        pluralize(data.runs.len(), "run")
+        counted(data.runs.len(), "run")
     )));
     let mut stress_lines: Vec<String> = Vec::new();
     let sources = data.sources.iter().enumerate();

@@ -3,6 +3,7 @@
 use telegraft_formats::results::LogStorage;
 use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::counted;
 
 use super::disturbed;
 use super::results::stress::effective_faults;
@@ -16,7 +17,6 @@ use crate::number::{sig3, spread};
 use crate::prose::{capitalized, listed, some_of};
 use crate::report::context::Context;
 use crate::report::document::Text;
-use crate::report::wording::phrases::pluralize;
 use crate::report::wording::site::{self, is_local};
 use crate::report::wording::{hosts, trials};
 use crate::stats::MIN_TRIALS;
@@ -208,7 +208,7 @@ fn fault_coverage(context: &Context<'_>) -> Option<Text> {
     let stress = &context.data.stress;
     let mut sentences = Vec::new();
     if !stress.is_empty() {
-        let runs = pluralize(stress.len(), "stress run");
+        let runs = counted(stress.len(), "stress run");
         sentences.push(format!(
             "The results cover {runs}; other seeds give other fault schedules. No power loss or disk corruption was injected, so a \
              missing fsync would go undetected."

@@ -3,6 +3,7 @@
 use telegraft_formats::results::cause::Cause;
 use telegraft_formats::results::{ArrivalModel, LogStorage};
 use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::counted;
 
 use super::results::{delivery, slos};
 use super::{disturbed, own_program, precision, retries};
@@ -310,7 +311,7 @@ fn no_failover(runs: &[Run]) -> Option<String> {
     }
     Some(format!(
         "In {} of {}, the end of the run cut the outage short, so its length is a lower bound.",
-        phrases::pluralize(down.count(), "run"),
+        counted(down.count(), "run"),
         listed(&systems, "and")
     ))
 }

@@ -1,5 +1,6 @@
 //! Names the metric and setting columns of a user's table, and aggregates metrics over trials.
 
+use telegraft_formats::workload::counted;
 use telegraft_import::{Basis, Column, Meaning, RunTable};
 
 use crate::number::{Number, mean};
@@ -7,7 +8,6 @@ use crate::report::document::text::one_line;
 use crate::report::document::{self, Cell};
 use crate::report::query::View;
 use crate::report::query::dataset::without_interval;
-use crate::report::wording::phrases::pluralize;
 use crate::report::wording::units::{MS, NS, US, Unit, Units};
 use crate::stats::{Estimate, Sample};
 
@@ -224,8 +224,8 @@ pub(super) fn phrase(settings: &[&Column], rows: &[usize]) -> String {
         .iter()
         .filter(|column| !column.texts[rows[0]].is_empty());
     let phrases = given.map(|column| match (column.meaning, column.numbers[rows[0]]) {
-        (Meaning::Replicas, Some(count)) => pluralize(count as usize, "replica"),
-        (Meaning::Clients, Some(count)) => pluralize(count as usize, "client"),
+        (Meaning::Replicas, Some(count)) => counted(count as usize, "replica"),
+        (Meaning::Clients, Some(count)) => counted(count as usize, "client"),
         _ => format!("{} {}", column.name, column.texts[rows[0]]),
     });
     let text = phrases.collect::<Vec<_>>().join(", ");

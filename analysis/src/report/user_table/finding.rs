@@ -2,6 +2,7 @@
 
 use std::iter::zip;
 
+use telegraft_formats::workload::counted;
 use telegraft_import::{Aggregate, Meaning};
 
 use super::aggregate::latency_doubts;
@@ -15,7 +16,6 @@ use crate::report::document::{Cell, MARK};
 use crate::report::query::dataset::without_interval;
 use crate::report::wording::effects::change::parenthesized;
 use crate::report::wording::effects::{self, Comparison};
-use crate::report::wording::phrases::pluralize;
 use crate::stats::Estimate;
 
 /// The most settings whose effect has a sentence. The table of effects has all.
@@ -122,7 +122,7 @@ fn values(measure: &Measure<'_>, points: &[Point]) -> String {
         [only] => format!("{name} is {}.", quoted(measure, only, true)),
         [lowest, .., highest] if shown(lowest) == shown(highest) => {
             let common = Point {
-                subject: pluralize(known.len(), "configuration"),
+                subject: counted(known.len(), "configuration"),
                 is_marked: known.iter().any(|point| point.is_marked),
                 estimate: lowest.estimate,
             };

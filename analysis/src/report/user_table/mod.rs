@@ -15,6 +15,7 @@ mod throughput_notes;
 
 use std::path::{Path, PathBuf};
 
+use telegraft_formats::workload::counted;
 use telegraft_import::{Choices, RowCounts, RunTable};
 
 use crate::AnalysisError;
@@ -30,7 +31,6 @@ use crate::report::document::{
 use crate::report::output::own_files;
 use crate::report::query::View;
 use crate::report::wording::effects;
-use crate::report::wording::phrases::pluralize;
 use comparisons::Effects;
 pub(super) use dataset::UserDataset;
 use figures::{Measure, measures};
@@ -120,8 +120,8 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
     let aggregate = aggregate::table(table, context.measures[0].units);
 
     let row_count = match &table.requests {
-        Some(requests) => pluralize(RowCounts::total(&requests.rows).requests, "request"),
-        None => pluralize(table.runs(), "run"),
+        Some(requests) => counted(RowCounts::total(&requests.rows).requests, "request"),
+        None => counted(table.runs(), "run"),
     };
     let mut lead = Section::new("", "");
     lead.warnings(notes::warnings(table));
@@ -131,7 +131,7 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
     lead.blocks.push(Block::Answer(Text::plain(finding)));
     let size = Text::plain(format!(
         "The table has {row_count} of {}.",
-        pluralize(configuration_count(table), "configuration")
+        counted(configuration_count(table), "configuration")
     ));
     lead.list(vec![size]);
     let mut terminal_blocks = lead.blocks.clone();

@@ -1,6 +1,7 @@
 //! What a reader must know about a user's table: what is left out or doubtful, and which guesses an
 //! option can change.
 
+use telegraft_formats::workload::counted;
 use telegraft_import::{Basis, Column, Flaw, Line, Meaning, RATES_APART, RunTable, option};
 
 use super::axes::Axis;
@@ -11,7 +12,6 @@ use crate::number::times;
 use crate::prose::{listed, text_if};
 use crate::report::document::Text;
 use crate::report::document::text::shortened;
-use crate::report::wording::phrases::pluralize;
 
 /// The most characters of a list of line numbers, or of a condition's value.
 pub(super) const MAX_LIST_CHARS: usize = 60;
@@ -205,7 +205,7 @@ fn failure_warning(table: &RunTable, column: &Column) -> Option<String> {
     Some(format!(
         "There are failures in {} of {}, so their results may mislead. In the worst run, {worst}.",
         failed.len(),
-        pluralize(table.configurations.len(), "configuration"),
+        counted(table.configurations.len(), "configuration"),
     ))
 }
 
@@ -330,7 +330,7 @@ fn describe_lines(lines: &[impl ToString]) -> String {
         .collect();
     let list = numbers.join(", ");
     let list = shortened(&list, MAX_LIST_CHARS);
-    format!("{} (line {list})", pluralize(lines.len(), "line"))
+    format!("{} (line {list})", counted(lines.len(), "line"))
 }
 
 /// Warns of columns that mix `5%` with plain numbers.

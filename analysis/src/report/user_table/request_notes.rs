@@ -3,6 +3,7 @@
 
 use std::ptr;
 
+use telegraft_formats::workload::counted;
 use telegraft_import::{
     Basis, Column, Meaning, Requests, RowCounts, RunTable, StatusConflict, option,
 };
@@ -14,7 +15,6 @@ use crate::number::{Number, all_digits};
 use crate::prose::{join_non_empty, text_if};
 use crate::report::document::Text;
 use crate::report::document::text::shortened;
-use crate::report::wording::phrases::pluralize;
 
 const OUTCOME_OPTIONS: &str =
     " To change this, use `--columns` with `errors=NAME`, `successes=NAME` or `label=NAME`.";
@@ -63,7 +63,7 @@ fn failure_warning(table: &RunTable, requests: &Requests) -> Option<Text> {
     ));
     let mut text = format!(
         "Counted as failed: {} of {}, where {}.",
-        pluralize(total.failed, "request"),
+        counted(total.failed, "request"),
         all_digits(total.requests as f64),
         join_non_empty(causes, ", or ")
     );
@@ -71,7 +71,7 @@ fn failure_warning(table: &RunTable, requests: &Requests) -> Option<Text> {
         text += &format!(
             " The mean and percentiles{} omit {} without a latency, so the tail may be understated.",
             incomplete_latencies(table),
-            pluralize(total.without_latency, "request")
+            counted(total.without_latency, "request")
         );
     }
     let deciding = deciding_columns(table, requests);
@@ -97,7 +97,7 @@ fn conflict_warning(table: &RunTable, conflict: &StatusConflict) -> Text {
     let counts = conflict.total();
     let mut text = format!(
         "The outcomes disagree: {} failed according to {successes:?}, and {} according to {status:?}.",
-        pluralize(counts.failed_by_successes, "request"),
+        counted(counts.failed_by_successes, "request"),
         all_digits(counts.failed_by_status as f64)
     );
     for (requests, statuses, is_failure) in [
@@ -109,7 +109,7 @@ fn conflict_warning(table: &RunTable, conflict: &StatusConflict) -> Text {
             let outcome = if is_failure { "failed" } else { "successful" };
             text += &format!(
                 " Counted as {outcome}: {} with a {statuses} status that {successes:?} accepts.",
-                pluralize(requests, "request")
+                counted(requests, "request")
             );
         }
     }

@@ -2,6 +2,7 @@
 
 use std::mem::discriminant;
 
+use telegraft_formats::workload::counted;
 use telegraft_import::{
     Aggregate, Column, MIN_REQUESTS, Meaning, Obstacle, Requests, RunTable, Throughput,
     Uncertainty, Unit,
@@ -15,7 +16,6 @@ use crate::lists::grouped_by;
 use crate::number::{all_digits, sig3};
 use crate::prose::{join_non_empty, text_if};
 use crate::report::document::Text;
-use crate::report::wording::phrases::pluralize;
 
 const TRIAL_ADVICE: &str = " If the log has several runs, save each in its own file, or number them in a column and add `--columns trial=NAME`.";
 
@@ -144,7 +144,7 @@ fn uncertainty_warning(table: &RunTable, same_kind: &[Uncertain<'_>]) -> Text {
         other_count > 0,
         format!(
             " This also affects {}.",
-            pluralize(other_count, "other configuration")
+            counted(other_count, "other configuration")
         ),
     );
     match worst.uncertainty {

@@ -1,8 +1,9 @@
 //! What the tables and plots of a [`Context`] say about their set-up, trials and excluded runs.
 
+use telegraft_formats::workload::counted;
+
 use super::cells::{doubts_on, invalid_reason_in_words, is_excluded};
 use super::description::{Description, Scope};
-use super::phrases::pluralize;
 use super::{caveats, load, machine, notes, trials};
 use crate::groups::group::Group;
 use crate::input::run::Run;
@@ -73,7 +74,7 @@ pub(crate) fn kind_of_trials(groups: &[&Group<'_>]) -> &'static str {
 
 /// Takes the reason of each run, and counts the runs that share one: `2 runs (its audit failed)`.
 pub(crate) fn runs_by_reason(reasons: impl Iterator<Item = String>) -> Vec<String> {
-    let count = |same: &Vec<String>| format!("{} ({})", pluralize(same.len(), "run"), same[0]);
+    let count = |same: &Vec<String>| format!("{} ({})", counted(same.len(), "run"), same[0]);
     grouped_by(reasons, String::clone)
         .iter()
         .map(count)

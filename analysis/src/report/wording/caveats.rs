@@ -4,6 +4,7 @@
 //! the table's question, and repeats the relevant ones with each conclusion.
 
 use telegraft_formats::results::Measurement;
+use telegraft_formats::workload::counted;
 
 use super::{notes, phrases};
 use crate::groups::causes::summarise;
@@ -116,7 +117,7 @@ pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option
         0 => String::new(),
         others => format!(
             " Replicas also lagged in {} of other configurations.",
-            phrases::pluralize(others, "trial")
+            counted(others, "trial")
         ),
     };
     Some(format!(

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use telegraft_formats::results::{Environment, Testbed, TestbedHost};
+use telegraft_formats::workload::counted;
 
-use super::phrases::pluralize;
 use crate::input::data::Data;
 use crate::input::hosts::{first_generator, leader, names};
 use crate::input::run::Run;
@@ -43,7 +43,7 @@ pub(crate) fn one_line_description(testbed: &Testbed) -> String {
     let hosts = || testbed.hosts.iter();
     let cpus = distinct(hosts().map(|host| describe_cpu(&host.environment)));
     let file_systems = distinct(hosts().map(|host| host.environment.file_system.clone()));
-    let count = pluralize(hosts().len(), "host");
+    let count = counted(hosts().len(), "host");
     let machines = format!("{count}: {}", cpus.join("; "));
     let mut parts = vec![machines, listed(&file_systems, "and")];
     if let Some(ms) = span(hosts().map(fdatasync_ms), sig3) {
@@ -167,8 +167,8 @@ fn user_program_threats(data: &Data) -> Vec<String> {
         *leaders.entry(leader(run.line())).or_default() += 1;
     }
     let counts = leaders.iter().map(|(host, runs)| match host {
-        Some(host) => format!("on {host} in {}", pluralize(*runs, "run")),
-        None => format!("changing or unknown in {}", pluralize(*runs, "run")),
+        Some(host) => format!("on {host} in {}", counted(*runs, "run")),
+        None => format!("changing or unknown in {}", counted(*runs, "run")),
     });
     let counts = listed(counts, "and");
     if !leaders.is_empty() {
@@ -202,6 +202,6 @@ pub(crate) fn describe_cpu(environment: &Environment) -> String {
     format!(
         "{}, {} usable",
         environment.cpu,
-        pluralize(environment.cpus, "CPU")
+        counted(environment.cpus, "CPU")
     )
 }

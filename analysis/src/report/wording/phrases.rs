@@ -2,7 +2,7 @@
 
 use telegraft_formats::results::{Operation, OrOther, ReadConsistency, RunLine};
 use telegraft_formats::settings::Setting;
-use telegraft_formats::workload::{Arrival, Kind, Workload, weight_of};
+use telegraft_formats::workload::{Arrival, Kind, Workload, counted, weight_of};
 
 use super::cells;
 use super::description::notable_settings;
@@ -22,13 +22,6 @@ use crate::stats::MIN_TRIALS;
 /// [`Verdict::NoDifferenceSeen`](crate::stats::Verdict::NoDifferenceSeen).
 pub(crate) const NO_SIGNIFICANT_DIFFERENCE: &str = "no significant difference";
 
-/// For example `1 run` or `1,200 runs`.
-pub(crate) fn pluralize(number: usize, noun: &str) -> String {
-    let ending = if noun.ends_with('s') { "es" } else { "s" };
-    let plural = if number == 1 { "" } else { ending };
-    format!("{} {noun}{plural}", count(number as u64))
-}
-
 /// Returns the plural of an operation's name.
 pub(crate) fn plural(op: &Op) -> String {
     match op {
@@ -40,7 +33,7 @@ pub(crate) fn plural(op: &Op) -> String {
 
 /// For example `3 replicas`.
 pub(crate) fn size(replicas: usize) -> String {
-    pluralize(replicas, "replica")
+    counted(replicas, "replica")
 }
 
 /// Names a configuration: `3 replicas`. It names the system too, unless all clusters of the report
@@ -159,7 +152,7 @@ pub(crate) fn ended_comparison(text: &str, common: &[String], ratios: &[Differen
 /// Counts trials that are too few for an interval.
 pub(crate) fn few_trials(trials: usize) -> Option<String> {
     match trials {
-        1..MIN_TRIALS => Some(pluralize(trials, "trial")),
+        1..MIN_TRIALS => Some(counted(trials, "trial")),
         _ => None,
     }
 }

@@ -2,8 +2,8 @@
 
 use telegraft_formats::results::Testbed;
 use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::counted;
 
-use super::phrases::pluralize;
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::lists::distinct;
@@ -27,8 +27,8 @@ fn hosts_and_machines(testbed: &Testbed, share: &str) -> String {
     // Hosts with the same kernel are one machine.
     let machines =
         distinct(hosts.map(|host| host.environment.boot_id.as_ref().unwrap_or(&host.name))).len();
-    let shared = format!("{share} {}", pluralize(machines, "machine"));
-    pluralize(testbed.hosts.len(), "host") + &text_if(machines < testbed.hosts.len(), shared)
+    let shared = format!("{share} {}", counted(machines, "machine"));
+    counted(testbed.hosts.len(), "host") + &text_if(machines < testbed.hosts.len(), shared)
 }
 
 /// Describes the machines of `--hosts`: `a testbed of 3 hosts that share 1 machine`. A run with few
@@ -74,7 +74,7 @@ pub(crate) fn sentence(data: &Data, run: &Run) -> String {
         .as_ref()
         .map(|environment| environment.cpus);
     let cpus = cpus.map_or(String::new(), |count| {
-        format!(" with {}", pluralize(count, "CPU"))
+        format!(" with {}", counted(count, "CPU"))
     });
     format!(
         "The replicas and the load generator shared one {kind}machine{cpus}, and communicated over loopback."

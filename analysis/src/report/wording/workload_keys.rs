@@ -7,10 +7,9 @@ use std::time::Duration;
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{
     Arrival, DEFAULT_LIMIT, ListenOn, Listening, Operations, Polling, Popularity, Population, Read,
-    ReadPage, Sizes, Spacing, Stage, Think, Workload,
+    ReadPage, Sizes, Spacing, Stage, Think, Workload, counted,
 };
 
-use super::phrases::pluralize;
 use crate::groups::group::Group;
 use crate::lists::present;
 use crate::number::{all_digits, count};
@@ -129,7 +128,7 @@ fn rooms(population: &Population) -> Vec<String> {
         rooms: _,
         rooms_per_user: _,
     } = *population;
-    let prefilled = format!("{} prefilled per room", pluralize(prefill, "message"));
+    let prefilled = format!("{} prefilled per room", counted(prefill, "message"));
     present([
         skew(room_sizes).map(|skew| format!("room sizes {skew}")),
         skew(popularity).map(|skew| format!("room popularity {skew}")),
@@ -143,7 +142,7 @@ fn skew(distribution: Popularity) -> Option<String> {
         Popularity::Zipf(exponent) => format!("Zipf({})", all_digits(exponent)),
         Popularity::Latest(exponent) => format!("Zipf({}) by recency", all_digits(exponent)),
         Popularity::Hot { rooms, share } => {
-            format!("{} in {}", percent(share), pluralize(rooms, "hot room"))
+            format!("{} in {}", percent(share), counted(rooms, "hot room"))
         }
     })
 }
@@ -161,10 +160,7 @@ fn reads_and_order(operations: &Operations) -> Vec<String> {
     let order: Vec<String> = sequence.iter().map(ToString::to_string).collect();
     let order = (!order.is_empty()).then(|| format!("the fixed order {}", order.join(" → ")));
     let read = read.and_then(|Read { page, limit, .. }| match page {
-        ReadPage::Latest => Some(format!(
-            "reads of the latest {}",
-            pluralize(limit, "message")
-        )),
+        ReadPage::Latest => Some(format!("reads of the latest {}", counted(limit, "message"))),
         ReadPage::SinceLastSeen => Some(format!("reads of {}", own_limit(limit)?)),
     });
     let inbox = inbox.and_then(|inbox| Some(format!("inbox reads of {}", own_limit(inbox.limit)?)));
@@ -172,7 +168,7 @@ fn reads_and_order(operations: &Operations) -> Vec<String> {
 }
 
 fn own_limit(limit: usize) -> Option<String> {
-    (limit != DEFAULT_LIMIT).then(|| format!("up to {}", pluralize(limit, "message")))
+    (limit != DEFAULT_LIMIT).then(|| format!("up to {}", counted(limit, "message")))
 }
 
 fn polls(polling: Polling, population: &Population) -> String {
@@ -186,7 +182,7 @@ fn polls(polling: Polling, population: &Population) -> String {
     } = polling;
     format!(
         "polls by {} every {}{}{}",
-        pluralize(polling.online(population), "user"),
+        counted(polling.online(population), "user"),
         seconds(every),
         own_limit(limit).map_or_default(|limit| format!(" for {limit}")),
         text_if(catch_up, " until caught up")
@@ -200,7 +196,7 @@ fn listeners(Listening { users, on, slow }: Listening) -> String {
         ListenOn::Followers => " on followers",
     };
     let slow = text_if(slow > 0.0, format!(" ({} never read)", percent(slow)));
-    format!("{}{place}{slow}", pluralize(users, "listener"))
+    format!("{}{place}{slow}", counted(users, "listener"))
 }
 
 fn error_limit(workload: &Workload) -> Option<String> {

@@ -15,7 +15,7 @@ use super::hlog::{Hlog, HlogInterval, HlogRest, HlogWriter};
 use super::lock::DirectoryLock;
 use super::rows::{ClusterRow, EventRow, IntervalRow, ProbeRow, RunLine, RunRow, StageRow};
 use super::table::{self, Row, Rows};
-use super::{SCHEMA_VERSION, is_mac_companion, read, utc};
+use super::{is_mac_companion, parse_json, read, replace_file, utc};
 use crate::home;
 
 /// The most directories of one suite that can be created in one second.
@@ -230,18 +230,8 @@ impl ResultDir {
     /// The file cannot be written.
     pub fn write(&self, name: &str, bytes: &[u8]) -> Result<(), ResultsError> {
         let path = self.path.join(name);
-        let temporary = self.path.join(format!("{name}.new"));
-        let replace_file = || {
-            let mut file = File::create(&temporary)?;
-            file.write_all(bytes)?;
-            file.sync_all()?;
-            fs::rename(&temporary, &path)
-        };
-        if let Err(error) = replace_file() {
-            // Half a file is useless, and the disk may be full.
-            let _ = fs::remove_file(&temporary);
-            return Err(ResultsError::io("write", &path)(error));
-        }
+        let write_durably = |file: &mut File| file.write_all(bytes).and_then(|()| file.sync_all());
+        replace_file(&path, write_durably).map_err(ResultsError::io("write", &path))?;
         sync_directory(&self.path)
     }
 
@@ -354,25 +344,7 @@ impl ResultDir {
     /// # Errors
     /// The file cannot be read, cannot be parsed, or has a later format version.
     pub fn read_json<T: DeserializeOwned>(&self, file: &str) -> Result<T, ResultsError> {
-        let text = self.read(file)?;
-        let unreadable = |error: &serde_json::Error| {
-            ResultsError::unreadable(file, Some(error.line() as u64), error.to_string())
-        };
-        let json: serde_json::Value =
-            serde_json::from_str(&text).map_err(|error| unreadable(&error))?;
-        let version = json
-            .get("schema_version")
-            .and_then(serde_json::Value::as_u64);
-        if let Some(version) = version
-            && version > u64::from(SCHEMA_VERSION)
-        {
-            return Err(ResultsError::Newer {
-                file: file.to_owned(),
-                line: 1,
-                found: version.to_string(),
-            });
-        }
-        serde_json::from_str(&text).map_err(|error| unreadable(&error))
+        parse_json(file, &self.read(file)?)
     }
 }
 

@@ -38,6 +38,7 @@ pub mod logins;
 mod memory;
 mod percentile;
 mod read;
+mod replace;
 mod resume;
 mod rows;
 mod sanity;
@@ -48,6 +49,7 @@ mod system_record;
 mod table;
 mod unfinished;
 pub mod utc;
+mod version;
 mod wording;
 
 pub use companion::is_mac_companion;
@@ -68,6 +70,7 @@ pub use latencies::{Buckets, Latencies};
 pub use later::LaterEnvironment;
 pub use percentile::{NoPercentile, Percentile};
 pub use read::for_each_row;
+pub use replace::replace_file;
 pub use resume::Recorded;
 pub use rows::{
     ClusterRow, ELECTION, ElectionRow, EventRow, FIRST_WRITE, GeneratorRow, IntervalRow, LatencyUs,
@@ -78,6 +81,7 @@ pub use rows::{FailureKind, FailureRow, FaultRow, PositionRow, Steadiness};
 pub use sanity::SanityCheck;
 pub use system_record::SystemRecord;
 pub use table::{BadValue, Row, Rows};
+pub use version::parse_json;
 pub use wording::{NOTHING, SettingValue};
 
 /// The format version of every file. Files of later versions are refused.

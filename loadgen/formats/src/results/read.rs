@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::error::{Problem, ResultsError};
 use super::table::{BadValue, Row, Rows};
-use super::{RunRow, SCHEMA_VERSION, sanity};
+use super::{RunRow, sanity, version};
 use crate::csv_reader::{self, Cause, CsvError, Failure};
 
 /// The largest `runs.csv`, in bytes. Reports keep all its rows in memory. The largest suite writes
@@ -104,15 +104,7 @@ fn visit_rows<T: Row>(
 fn parse<T: Row>(row: &csv_reader::RawRow<'_>, line: u64) -> Result<T, ResultsError> {
     // The version is the first column of every file. The other columns of a later version may
     // differ.
-    if let Some(version) = row.first_number()
-        && version > u64::from(SCHEMA_VERSION)
-    {
-        return Err(ResultsError::Newer {
-            file: T::FILE.to_owned(),
-            line,
-            found: version.to_string(),
-        });
-    }
+    version::check(T::FILE, line, row.first_number())?;
     read_and_check(row).map_err(|error| ResultsError::unreadable(T::FILE, Some(line), error))
 }
 

@@ -75,7 +75,7 @@ impl HostList {
     /// # Errors
     /// The error, with its file and line.
     pub fn load(names_or_path: &str, insecure: bool) -> Result<HostList, SuiteError> {
-        let quoted = home::shell_word(Path::new(names_or_path));
+        let quoted = home::shown_for_shell(Path::new(names_or_path));
         let mut list = HostList {
             options: format!(
                 "--hosts {quoted}{}",

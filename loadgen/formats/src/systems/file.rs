@@ -71,7 +71,7 @@ impl SystemFile {
 
     /// Returns `--system-file` with this file's path, quoted for a shell.
     pub fn option(&self) -> String {
-        format!("--system-file {}", home::shell_word(&self.path))
+        format!("--system-file {}", home::shown_for_shell(&self.path))
     }
 
     /// Returns what the program promises.

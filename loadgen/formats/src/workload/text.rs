@@ -59,10 +59,14 @@ pub(crate) fn look_alike(line: &str) -> Option<String> {
     None
 }
 
-/// Returns a count with its noun in the singular or plural: `1 room`, `3 rooms`.
+/// Returns a count with its noun in the singular or plural: `1 room`, `1,200 rooms`, `2 processes`.
 pub fn counted(count: usize, noun: &str) -> String {
-    let plural = if count == 1 { "" } else { "s" };
-    format!("{count} {noun}{plural}")
+    let ending = match count {
+        1 => "",
+        _ if noun.ends_with('s') => "es",
+        _ => "s",
+    };
+    format!("{} {noun}{ending}", with_commas(&count.to_string()))
 }
 
 /// Rounds `value` to `decimals` places, and drops the zeros at the end of its fraction.
@@ -91,6 +95,13 @@ pub fn with_commas(number: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn counts_have_commas_and_the_plural_of_their_noun() {
+        assert_eq!(counted(0, "room"), "0 rooms");
+        assert_eq!(counted(1, "process"), "1 process");
+        assert_eq!(counted(1_200, "process"), "1,200 processes");
+    }
 
     #[test]
     fn lookalike_characters_are_explained() {

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use telegraft_cluster::client::ReplicaClient;
+use telegraft_cluster::node::DiskTrouble;
 use telegraft_formats::systems::Promise;
 use telegraft_generator::audit::Verdict;
 
@@ -13,8 +14,6 @@ use crate::scrape::DISK_FULLS;
 
 /// The time limit for a replica's metrics. The load is over, so a replica that runs responds at once.
 const METRICS_TIMEOUT: Duration = Duration::from_secs(2);
-/// The error in the status of a replica whose disk is full.
-const FULL_DISK_ERROR: &str = "its disk is full";
 
 /// Whether a full disk of a replica at `urls` has spoilt the run. With retention, a replica frees its
 /// disk by itself. So a disk that has space again matters only if the run has too many errors, or if
@@ -43,7 +42,7 @@ pub(super) async fn has_disturbed(run: &Run, audited: &Audited, urls: &[String])
 async fn is_still_full(client: &ReplicaClient, url: &str) -> bool {
     let status = client.status(url).await;
     let error = status.ok().and_then(|status| status.error);
-    error.is_some_and(|error| error.contains(FULL_DISK_ERROR))
+    error.is_some_and(|error| error.contains(&DiskTrouble::Full.to_string()))
 }
 
 /// Returns the note on a run that has filled the disk. `kept_data` is the directory of the replicas'

@@ -8,6 +8,8 @@
 //! | `json.rs` | JSON, with all measured digits |
 //! | `latex/` | LaTeX, with booktabs and siunitx |
 
+use telegraft_formats::workload::counted;
+
 pub(crate) mod csv;
 pub(crate) mod json;
 pub(crate) mod latex;
@@ -19,7 +21,6 @@ mod terminal;
 use crate::prose::{join_non_empty, text_if};
 use crate::report::document::text::escape;
 use crate::report::document::{Table, Text};
-use crate::report::wording::phrases::pluralize;
 
 /// Returns the names in `tables/` and the contents of a table's files: Markdown with caption and
 /// notes, LaTeX for `\input`, and CSV.
@@ -37,7 +38,7 @@ impl Table {
     /// Names the table and its file, for a report that does not show it. It also names the command
     /// that writes the file, because a report may be shared without its tables.
     pub(crate) fn reference(&self) -> Text {
-        let rows = pluralize(self.rows.len(), "row");
+        let rows = counted(self.rows.len(), "row");
         let title = format!("{} ({rows}): see ", self.title());
         let file = Text::code(format!("tables/{}.md", self.name));
         let origin = Text::parse(", written by `telegraft report`.");

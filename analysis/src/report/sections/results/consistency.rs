@@ -1,6 +1,7 @@
 //! Whether all replicas hold the same messages, including all acknowledged ones.
 
 use telegraft_formats::results::PositionRow;
+use telegraft_formats::workload::counted;
 
 use super::growth::has_unfinished_join;
 use crate::groups::group::Group;
@@ -18,7 +19,6 @@ use crate::report::wording::audit::{
     Audit, Retention, finding, replicas_audited_in_part, systems_audited_in_part,
 };
 use crate::report::wording::cells;
-use crate::report::wording::phrases::pluralize;
 
 /// Counts the checks that passed, such as `15 audited runs and 25 situations`; `None` if none did.
 pub(crate) fn passed_checks(context: &Context<'_>) -> Option<String> {
@@ -41,7 +41,7 @@ pub(crate) fn passed_checks(context: &Context<'_>) -> Option<String> {
         (situations.count(), "situation"),
     ];
     let passed = counts.into_iter().filter(|(count, _)| *count > 0);
-    let text = listed(passed.map(|(count, noun)| pluralize(count, noun)), "and");
+    let text = listed(passed.map(|(count, noun)| counted(count, noun)), "and");
     if text.is_empty() {
         return None;
     }
@@ -78,11 +78,11 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         sentences.push(Text::plain(match failed.len() {
             0 => format!(
                 "The audit of {}{systems} found every acknowledged message{clause} on {quantifier} replica.{sentence}",
-                pluralize(fully_audited, "run")
+                counted(fully_audited, "run")
             ),
             _ => format!(
                 "{} passed the audit.",
-                pluralize(fully_audited, "other run")
+                counted(fully_audited, "other run")
             ),
         }));
     }
@@ -95,7 +95,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         let reason = text_if(rows.any(|run| has_system_file(run.config())), reason);
         sentences.push(Text::warning(format!(
             "In {}{systems}, the audit read only {counts} replicas, and these have every acknowledged message{clause}.{sentence}{reason}",
-            pluralize(partly_audited, "run")
+            counted(partly_audited, "run")
         )));
     }
     let cluster_runs = runs().filter(|run| run.has_replicas_to_audit());

@@ -2,6 +2,7 @@
 
 use telegraft_formats::results::{ELECTION, ElectionRow, FIRST_WRITE};
 use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::counted;
 
 use super::failover;
 use crate::groups::differences::differ_only_in_settings;
@@ -19,7 +20,7 @@ use crate::report::context::{Context, keep_first_directory};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::wording::cells::{self, heading};
 use crate::report::wording::description::{Description, OwnName, Scope};
-use crate::report::wording::phrases::{self, pluralize, replicas};
+use crate::report::wording::phrases::{self, replicas};
 use crate::stats::Responses;
 
 const CAPTION: &str = "\
@@ -297,7 +298,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         without_winner => format!(
             " {} of {} had no winner within the time limit.",
             count(without_winner),
-            pluralize(
+            counted(
                 curve.iter().map(|elections| elections.rows.len()).sum(),
                 "election"
             ),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::counted;
 
 use super::replicas::{curves, lost_quorum_note, sizes_of};
 use crate::groups::group::{Group, main_op};
@@ -17,7 +18,7 @@ use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells;
 use crate::report::wording::notes;
-use crate::report::wording::phrases::{ACROSS_DIRECTORIES, pluralize};
+use crate::report::wording::phrases::ACROSS_DIRECTORIES;
 
 const CAPTION: &str = "Throughput, or p50 latency for open loops.";
 
@@ -62,7 +63,7 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
     for size in &sizes {
         columns.push(Column::owned_text(
             format!("replicas_{size}"),
-            pluralize(*size, "replica"),
+            counted(*size, "replica"),
         ));
     }
     let mut table = context.table(TableId::ReplicaCosts, CAPTION, &all, &columns);

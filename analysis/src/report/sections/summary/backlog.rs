@@ -1,13 +1,13 @@
 //! The note on an open loop whose backlog drained through few connections after an outage.
 
 use telegraft_formats::results::{ArrivalModel, Measurement, RunRow, SERVICE_SUFFIX};
+use telegraft_formats::workload::counted;
 
 use crate::groups::group::Group;
 use crate::input::run::{Run, known_us};
 use crate::number::{sig3, spread};
 use crate::report::context::Context;
 use crate::report::wording::caveats::workload_and_load;
-use crate::report::wording::phrases::pluralize;
 
 /// A drain gets a note if it takes more than this fraction of its outage.
 const MAX_DRAIN_SHARE: f64 = 0.1;
@@ -105,7 +105,7 @@ pub(super) fn note(context: &Context<'_>) -> Option<String> {
     let mut text = format!(
         "After the outage, the backlog drained through {}, in an estimated {} ms or more. \
          Latencies include this wait, and a higher --clients may shorten it.",
-        pluralize(drain.connections.round() as usize, "connection"),
+        counted(drain.connections.round() as usize, "connection"),
         sig3(drain.ms),
     );
     let name = workload_and_load(context, group);

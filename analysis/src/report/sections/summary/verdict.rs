@@ -1,5 +1,7 @@
 //! Whether the replicas kept what was acknowledged.
 
+use telegraft_formats::workload::counted;
+
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
 use crate::prose::{some_of, text_if};
@@ -10,7 +12,6 @@ use crate::report::wording::audit::{
     Retention, finding, replicas_audited_in_part, systems_audited_in_part,
 };
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
-use crate::report::wording::phrases::pluralize;
 
 /// Returns whether the replicas were consistent, and the same in sentences. The verdict on a user's
 /// program uses only its results, and then names each other system that failed.
@@ -21,7 +22,7 @@ pub(crate) fn verdict(context: &Context<'_>) -> ConsistencyVerdict {
     if runs > 0 && consistent != Some(false) {
         let gap = Text::plain(format!(
             "This does not cover the failed attempts of {}.",
-            pluralize(runs, "run")
+            counted(runs, "run")
         ));
         verdict = verdict.then(ConsistencyVerdict::unlabelled(consistent, gap));
     }
@@ -131,7 +132,7 @@ fn audit_verdict(context: &Context<'_>) -> ConsistencyVerdict {
             Some(names) => format!("each audited replica ({counts} for {names})"),
             None if partial < audited => format!(
                 "each audited replica ({counts} in {})",
-                pluralize(partial, "run")
+                counted(partial, "run")
             ),
             None => format!("each audited replica ({counts})"),
         },
@@ -140,7 +141,7 @@ fn audit_verdict(context: &Context<'_>) -> ConsistencyVerdict {
     // program.
     let subject = &context.data.subject;
     let of_program = text_if(subject.is_program(), format!(" of {}", subject.name()));
-    let runs = pluralize(audited, "audited run") + &of_program;
+    let runs = counted(audited, "audited run") + &of_program;
     let skipped = cluster_runs().count() - audited;
     let skipped = match skipped {
         0 => String::new(),

@@ -3,7 +3,7 @@
 use telegraft_formats::places::Places;
 use telegraft_formats::results::{ArrivalModel, EventKind, LogStorage};
 use telegraft_formats::settings::Setting;
-use telegraft_formats::workload::{AS_NEEDED, FaultAction};
+use telegraft_formats::workload::{AS_NEEDED, FaultAction, counted};
 
 use super::{Scope, sites};
 use crate::groups::group::Group;
@@ -15,7 +15,7 @@ use crate::lists::{distinct, grouped_by};
 use crate::number::all_digits;
 use crate::prose::{listed, text_if};
 use crate::report::context::Context;
-use crate::report::wording::phrases::{pluralize, share_of_sends};
+use crate::report::wording::phrases::share_of_sends;
 use crate::report::wording::{english, load, site, workload_keys};
 
 /// Something that a description may state.
@@ -255,7 +255,7 @@ impl Configuration<'_> {
             Property::Polls => load::polls_beside_reads(context, group).map(Statement::notable),
             Property::Connections => {
                 let is_fixed = row.connections != AS_NEEDED && row.connections != row.clients;
-                let phrase = pluralize(row.connections, "connection");
+                let phrase = counted(row.connections, "connection");
                 is_fixed.then(|| Statement::new(phrase, Prominence::Detail))
             }
             Property::WorkloadKeys => {
@@ -376,7 +376,7 @@ impl Configuration<'_> {
         let phrase = english::setting(setting, row);
         match setting {
             Setting::Clients if self.group.is_open() => {
-                (pluralize(row.clients, "connection"), Prominence::Notable)
+                (counted(row.clients, "connection"), Prominence::Notable)
             }
             // The throughput of a closed loop depends on its clients.
             Setting::Clients => (phrase, Prominence::Notable),

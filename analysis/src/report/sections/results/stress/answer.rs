@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use telegraft_formats::results::stress::{FaultKind, Situation, StressVerdict};
+use telegraft_formats::workload::counted;
 use telegraft_history::{Consistency, Kind, Percentiles, Staleness};
 
 use super::violations::truncated;
@@ -20,7 +21,6 @@ use crate::report::sections::summary;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::machine;
-use crate::report::wording::phrases::pluralize;
 
 /// The maximum number of runs that are described individually.
 const MAX_DESCRIBED: usize = 20;
@@ -108,7 +108,7 @@ pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
         .map(|verdict| verdict.passed_over.len())
         .sum();
     if not_started > 0 {
-        let faults = pluralize(not_started, "planned fault");
+        let faults = counted(not_started, "planned fault");
         findings.push(format!("{faults} did not start"));
     }
     findings.extend(situations::gaps(data));
@@ -176,12 +176,12 @@ fn coverage_sentence(stress: &[Stress]) -> String {
     format!(
         "The check covers {} on {replicas} replica{plural}: {} s with {} operations (failed ones included) and {} acknowledged messages, and {} \
          with an observed effect ({}).",
-        pluralize(stress.len(), "stress run"),
+        counted(stress.len(), "stress run"),
         all_digits(seconds.round()),
         count(sum(stress.iter().map(Stress::operations))),
         count(acknowledged),
-        pluralize(effective_count(stress) as usize, "fault"),
-        pluralize(effective_faults(stress).len(), "kind"),
+        counted(effective_count(stress) as usize, "fault"),
+        counted(effective_faults(stress).len(), "kind"),
     )
 }
 
@@ -380,7 +380,7 @@ fn local_reads_finding(stress: &[Stress]) -> Option<Text> {
         "A local read returns one replica's state, which may be stale. Of {} such reads of a room, {behind}. Reads \
          were stale by up to {} in one room.{worst_run_note}",
         count(reads),
-        pluralize(messages.max as usize, "message"),
+        counted(messages.max as usize, "message"),
     )))
 }
 

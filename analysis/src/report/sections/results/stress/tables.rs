@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use telegraft_formats::results::stress::{FaultKind, LinkTotals, StressVerdict, Tally};
+use telegraft_formats::workload::counted;
 use telegraft_history::{Consistency, Kind, Percentiles};
 
 use super::answer::{self, conditions};
@@ -12,7 +13,6 @@ use crate::lists::grouped_by;
 use crate::number::count;
 use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Role, Table, Text};
-use crate::report::wording::phrases::pluralize;
 
 const RUNS_CAPTION: &str = "\
 *Operations*: all that were checked, with any outcome. *Messages*: the acknowledged ones. *Unknown*: sends \
@@ -213,7 +213,7 @@ fn observed_effect(context: &Context<'_>, kind: FaultKind) -> Cell {
         FaultKind::Reorder => (frames(|links| links.reordered), "frame", "reordered"),
     };
     Cell::phrase(
-        format!("{} {verb}", pluralize(number as usize, noun)),
+        format!("{} {verb}", counted(number as usize, noun)),
         Cell::count(number),
         vec![("what", Cell::text(format!("{noun} {verb}")))],
     )
@@ -229,8 +229,8 @@ fn partition_effect(context: &Context<'_>) -> Cell {
         let broken = proxy_total(context, |links| links.broken);
         clauses.push(format!(
             "{} dropped, {} broken",
-            pluralize(dropped as usize, "frame"),
-            pluralize(broken as usize, "connection")
+            counted(dropped as usize, "frame"),
+            counted(broken as usize, "connection")
         ));
         frames = Cell::count(dropped);
         extras.push(("what", Cell::text("frame dropped")));
@@ -244,8 +244,8 @@ fn partition_effect(context: &Context<'_>) -> Cell {
         let rejected = sum(totals.iter().map(|links| links.broken));
         clauses.push(format!(
             "in network namespaces {} dropped, {} rejected with a reset",
-            pluralize(dropped as usize, "packet"),
-            pluralize(rejected as usize, "packet")
+            counted(dropped as usize, "packet"),
+            counted(rejected as usize, "packet")
         ));
         extras.push(("dropped_packets", Cell::count(dropped)));
         extras.push(("rejected_packets", Cell::count(rejected)));

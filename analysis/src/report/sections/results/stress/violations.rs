@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use telegraft_formats::results::stress::StressVerdict;
+use telegraft_formats::workload::counted;
 use telegraft_history::{Excerpt, Rule, USUAL_CAUSE, Violation};
 
 use super::answer::verdicts;
@@ -12,7 +13,6 @@ use crate::input::stress::{Stress, StressOutcome};
 use crate::number::count;
 use crate::report::context::Context;
 use crate::report::document::{Block, Cell, Column, Picture, Section, Table, TableId, Text};
-use crate::report::wording::phrases::pluralize;
 
 /// The maximum number of violations per run that are shown with their lines. The verdict file has
 /// all of them.
@@ -70,7 +70,7 @@ pub(crate) fn violated_rule_warnings(context: &Context<'_>) -> Vec<Text> {
         *total = total.saturating_add(*violations);
     }
     let warning = |(name, violations): (&str, u64)| {
-        let violations = pluralize(violations as usize, "violation");
+        let violations = counted(violations as usize, "violation");
         // A later version may have further rules.
         let demand = match name.parse::<Rule>() {
             Ok(rule) => format!(", which demands: {}", rule.sentence()),
@@ -81,7 +81,7 @@ pub(crate) fn violated_rule_warnings(context: &Context<'_>) -> Vec<Text> {
     let mut warnings: Vec<Text> = counts.into_iter().map(warning).collect();
     let wrong = sum(verdicts.map(|verdict| verdict.wrong_answers));
     if wrong > 0 {
-        let responses = pluralize(wrong as usize, "wrong response");
+        let responses = counted(wrong as usize, "wrong response");
         warnings.push(Text::warning(format!("Clients got {responses}.")));
     }
     warnings
