@@ -19,6 +19,7 @@ mod harness;
 #[path = "accuracy/server.rs"]
 mod server;
 
+use std::assert_matches;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::ops::Range;
@@ -385,9 +386,6 @@ fn an_open_loop_adds_connections_for_a_slow_server_and_reports_its_offered_rate(
     let row = &outcome.row;
     let clients = outcome.measured.totals.clients;
     assert!((190..=400).contains(&clients), "{clients}");
-    assert!(
-        matches!(row.response_p50_us, LatencyUs::Known(us) if us < 1_200_000),
-        "{row:?}"
-    );
+    assert_matches!(row.response_p50_us, LatencyUs::Known(us) if us < 1_200_000);
     assert!((190.0..=200.0).contains(&row.ok_per_s), "{row:?}");
 }

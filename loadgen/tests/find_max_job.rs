@@ -1,6 +1,7 @@
 //! Tests the `find-max` job against servers whose capacity is known.
 #![allow(clippy::unwrap_used, reason = "tests and their helpers may panic")]
 
+use std::assert_matches;
 use std::fs;
 use std::future::pending;
 use std::path::{Path, PathBuf};
@@ -482,7 +483,7 @@ async fn impossible_searches_are_refused_with_a_reason() {
     ];
     for (job, expected) in cases {
         let error = run(job, pending()).await.unwrap_err();
-        assert!(matches!(error, JobError::Search(_)), "{error}");
+        assert_matches!(error, JobError::Search(_));
         assert!(error.to_string().contains(expected), "{error}");
     }
     assert!(!results(&dir).exists(), "no search has begun");

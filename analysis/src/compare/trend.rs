@@ -127,7 +127,7 @@ fn compare_histories(comparison: &mut Comparison, sides: &[Vec<Configuration>]) 
             comparison.add_unpaired(letter, vec![only.name()]);
             continue;
         }
-        neighbours.extend(members.windows(2).map(|two| [two[0], two[1]]));
+        neighbours.extend(members.array_windows::<2>().copied());
         let pair = history.first_and_last();
         histories.push((history, pair.is_some().then_some(pairs.len())));
         pairs.extend(pair);

@@ -147,7 +147,7 @@ pub fn hdr_percentiles_of_log(path: &Path) -> Result<LogDistributions, AnalysisE
         let reason = problems.first().cloned();
         return Err(AnalysisError::NoHistogram {
             path: path.to_owned(),
-            reason: reason.map_or(String::new(), |reason| format!(" ({reason})")),
+            reason: reason.map_or_default(|reason| format!(" ({reason})")),
         });
     }
     let tag = |(tag, distribution): (String, Distribution)| LogTag {
@@ -174,7 +174,7 @@ fn tags<'a>(group: &Group<'a>) -> BTreeSet<&'a str> {
 
 /// Counts the scheduled operations of a tag in `runs` that have no latency.
 fn count_without_latency(runs: &[&Run], tag: &str) -> u64 {
-    let op = Op::from(tag.strip_suffix(SERVICE_SUFFIX).unwrap_or(tag));
+    let op = Op::from(tag.trim_suffix(SERVICE_SUFFIX));
     let missed_in = |run: &&Run| match run.row(&op) {
         Some(row) => missed(row),
         None if op == *ALL => run.total(missed),

@@ -101,7 +101,7 @@ impl NamedPaths {
             return Some("its NAME is empty".to_owned());
         }
         let missing = self.paths.iter().find(|path| !path.exists())?;
-        Some(if missing.as_os_str().is_empty() {
+        Some(if missing.is_empty() {
             "it has an empty DIR: a comma must be followed by a directory, without a space"
                 .to_owned()
         } else {

@@ -16,5 +16,5 @@ pub(crate) fn head(path: &Path) -> Option<String> {
     }
     let file = File::open(path).ok()?;
     file.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
-    Some(String::from_utf8_lossy(&head).into_owned())
+    Some(String::from_utf8_lossy_owned(head))
 }

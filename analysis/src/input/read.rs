@@ -199,9 +199,7 @@ impl Directory {
         }
 
         let text = self.source.suite.as_deref().unwrap_or_default();
-        toml::from_str::<SuiteSystems>(text)
-            .map(|suite| suite.systems)
-            .unwrap_or_default()
+        toml::from_str::<SuiteSystems>(text).map_or_default(|suite| suite.systems)
     }
 
     /// Lists the runs that a resumed suite measured on other machines or with another build.

@@ -356,7 +356,7 @@ fn merged_latencies(runs: &[Run]) -> BTreeMap<String, Latencies> {
     let tags: BTreeSet<&String> = runs.iter().flat_map(|run| run.latencies.keys()).collect();
     let mut merged = BTreeMap::new();
     'tags: for tag in tags {
-        let op = Op::from(tag.strip_suffix(SERVICE_SUFFIX).unwrap_or(tag));
+        let op = Op::from(tag.trim_suffix(SERVICE_SUFFIX));
         let mut sum = Latencies::default();
         for run in runs {
             match run.latencies.get(tag) {
@@ -516,7 +516,7 @@ fn texts_by_shard<W: Word>(rows: &[&RunRow], value: fn(&RunRow) -> &OrOther<W>) 
     other_texts
         .map(|row| {
             let text = value(row).as_str();
-            let text = text.strip_prefix(SloResult::MISSED).unwrap_or(text);
+            let text = text.trim_prefix(SloResult::MISSED);
             format!("shard {}: {text}", row.shard.as_str())
         })
         .collect()

@@ -59,8 +59,8 @@ pub(super) fn cut(names: &[String], axis_width: f64) -> Option<Vec<NameLines>> {
 /// Returns the width of an axis on which evenly spaced names of these widths do not touch.
 fn axis_width(widths: &[f64]) -> f64 {
     let steps = widths
-        .windows(2)
-        .map(|pair| f64::midpoint(pair[0], pair[1]).min(MAX_NAME_WIDTH) + NAME_GAP);
+        .array_windows()
+        .map(|&[left, right]| f64::midpoint(left, right).min(MAX_NAME_WIDTH) + NAME_GAP);
     steps.fold(0.0, f64::max) * float(widths.len())
 }
 

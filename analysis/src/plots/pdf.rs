@@ -179,9 +179,7 @@ impl Page {
         self.content.move_to(right, middle);
         // The directions of the quarters' ends, counterclockwise.
         let ends = [(1.0, 0.0), (0.0, 1.0), (-1.0, 0.0), (0.0, -1.0), (1.0, 0.0)];
-        for quarter in ends.windows(2) {
-            let (x1, y1) = quarter[0];
-            let (x2, y2) = quarter[1];
+        for &[(x1, y1), (x2, y2)] in ends.array_windows() {
             let control1 = at(x1 + x2 * BEZIER_KAPPA, y1 + y2 * BEZIER_KAPPA);
             let control2 = at(x2 + x1 * BEZIER_KAPPA, y2 + y1 * BEZIER_KAPPA);
             let end = at(x2, y2);

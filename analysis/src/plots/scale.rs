@@ -67,8 +67,8 @@ pub(super) fn grows_geometrically(values: &[f64]) -> bool {
     };
     let widest_gap = |scale: fn(f64) -> f64| {
         let gaps = values
-            .windows(2)
-            .map(|pair| scale(pair[1]) - scale(pair[0]));
+            .array_windows()
+            .map(|&[low, high]| scale(high) - scale(low));
         gaps.fold(0.0, f64::max) / (scale(last) - scale(first))
     };
     first > 0.0 && last >= first * MIN_LOG_RANGE && widest_gap(f64::ln) < widest_gap(|x| x)

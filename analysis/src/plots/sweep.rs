@@ -393,8 +393,8 @@ fn draw_quantity(panel: &Panel, input: &Sweep, quantity: &Quantity, styles: &[Se
         values => {
             let x = |value| panel.pixel_x(value);
             let gaps = values
-                .windows(2)
-                .map(|pair| (x(pair[1]) - x(pair[0])).abs());
+                .array_windows()
+                .map(|&[left, right]| (x(right) - x(left)).abs());
             gaps.fold(MAX_NUMERIC_SLOT, f64::min)
         }
     };

@@ -414,9 +414,7 @@ fn no_line_of_a_timeline_moves_before_the_fault() {
         let [fault_x, _] = lines_of_class(&plot, "l-ink")[0][0];
         let lines = first_hue_lines(&plot);
         let mut slope_starts_x = Vec::new();
-        for ends in lines.iter().flat_map(|line| line.windows(2)) {
-            let [from_x, from_y] = ends[0];
-            let [_, to_y] = ends[1];
+        for &[[from_x, from_y], [_, to_y]] in lines.iter().flat_map(|line| line.array_windows()) {
             if from_y != to_y {
                 slope_starts_x.push(from_x);
             }

@@ -307,7 +307,7 @@ mod tests {
         };
         let view = numbers(document.root_element().attribute("viewBox").expect("a box"));
         for node in document.descendants() {
-            let points = node.attribute("points").map(numbers).unwrap_or_default();
+            let points = node.attribute("points").map_or_default(numbers);
             for point in points.chunks(2) {
                 let inside =
                     (0.0..=view[2]).contains(&point[0]) && (0.0..=view[3]).contains(&point[1]);

@@ -80,7 +80,7 @@ impl<'a> Comment<'a> {
 
     /// Parses what the marker asks for.
     fn request(&self) -> Result<Request<'a>, Problem> {
-        let request = self.inside.strip_prefix(PREFIX).unwrap_or(self.inside);
+        let request = self.inside.trim_prefix(PREFIX);
         let (kind, name) = request
             .split_once(char::is_whitespace)
             .unwrap_or((request, ""));
@@ -213,11 +213,11 @@ fn next_comment(source: &str, from: usize, in_content: bool) -> Option<Comment<'
             Some(inside_len) => &rest[..OPEN.len() + inside_len + CLOSE.len()],
             None => rest,
         };
-        let inside = whole.strip_prefix(OPEN).unwrap_or(whole);
+        let inside = whole.trim_prefix(OPEN);
         return Some(Comment {
             start,
             whole,
-            inside: inside.strip_suffix(CLOSE).unwrap_or(inside).trim(),
+            inside: inside.trim_suffix(CLOSE).trim(),
         });
     }
 }

@@ -21,8 +21,8 @@ fn labels(comparison: &Comparison) -> Vec<String> {
 fn apply_suffix(row: &mut RunRow) {
     let id = row.run_id.clone();
     let words: Vec<&str> = id.split('-').collect();
-    for key_and_value in words.windows(2) {
-        match (key_and_value[0], key_and_value[1].parse::<u16>()) {
+    for &[key, value] in words.array_windows() {
+        match (key, value.parse::<u16>()) {
             ("clients", Ok(value)) => {
                 row.clients = value.into();
                 row.connections = value.into();

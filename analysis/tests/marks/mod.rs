@@ -158,7 +158,7 @@ impl Outputs {
         report::write(&results).unwrap();
         for (path, bytes) in crate::files(&results) {
             let name = path.strip_prefix(&results).unwrap().display().to_string();
-            let text = String::from_utf8_lossy(&bytes).into_owned();
+            let text = String::from_utf8_lossy_owned(bytes);
             match (name.split_once('/'), name.rsplit_once('.')) {
                 (Some(("tables", _)), Some((_, "md"))) => outputs.tables.insert(name, text),
                 (Some(("plots", _)), Some((_, "svg"))) => outputs.plots.insert(name, text),

@@ -1,5 +1,6 @@
 //! What an experiment shows depends only on its own directories.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
@@ -240,10 +241,7 @@ fn keys_and_joined_tables_know_the_settings_that_a_table_does_not_show() {
     let value = |key: &str| quote(&project, line, &format!("value summary/write-heavy/{key}"));
     assert_eq!(value("3/8/ops_per_s").unwrap(), "731");
     let error = value("3/64/ops_per_s").unwrap_err();
-    assert!(
-        matches!(error, Problem::AmbiguousKey { count: 2, .. }),
-        "{error}"
-    );
+    assert_matches!(error, Problem::AmbiguousKey { count: 2, .. });
 
     let all = json(&report(root, line));
     let rows = all["tables"]["results"]["rows"].as_array().unwrap();

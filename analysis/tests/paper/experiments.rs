@@ -88,7 +88,7 @@ pub(super) fn assert_unique_labels(files: &BTreeMap<String, String>) {
     let mut labels = labels(files);
     labels.sort_unstable();
     assert!(
-        labels.windows(2).all(|pair| pair[0] != pair[1]),
+        labels.array_windows().all(|[one, next]| one != next),
         "{labels:?}"
     );
 }

@@ -1,5 +1,6 @@
 //! A report and a paper of several experiments show each one's own numbers.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -201,13 +202,10 @@ fn similar_names_and_too_many_experiments_are_refused() {
         draft(&Arguments::parse(&words).unwrap(), &[]).unwrap_err()
     };
     let similar = error(&["rtt<10ms", "rtt>10ms"].map(String::from));
-    assert!(matches!(similar, AnalysisError::SimilarNames { .. }));
+    assert_matches!(similar, AnalysisError::SimilarNames { .. });
     let names: Vec<String> = (0..251).map(|nth| format!("e{nth}")).collect();
     let too_many = error(&names);
-    assert!(matches!(
-        too_many,
-        AnalysisError::TooManyExperiments { count: 251 }
-    ));
+    assert_matches!(too_many, AnalysisError::TooManyExperiments { count: 251 });
 }
 
 #[test]

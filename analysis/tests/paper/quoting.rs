@@ -1,5 +1,6 @@
 //! A macro or a write-up key has one meaning, and a quoted value keeps its mark.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
@@ -192,9 +193,7 @@ fn two_single_runs_share_no_name() {
     };
     results(project.root(), "changed", &[changed]);
     for line in ["plain changed", "changed plain"] {
-        assert!(
-            matches!(&project.macros(line)[THROUGHPUT], Macro::Error(names) if names.len() == 2)
-        );
+        assert_matches!(&project.macros(line)[THROUGHPUT], Macro::Error(names) if names.len() == 2);
         let mut values = project.alternatives(line, THROUGHPUT_KEY);
         values.sort();
         assert_eq!(values, ["2,750", "273"], "{line}");
@@ -394,7 +393,7 @@ fn a_name_has_the_fault_or_the_directory_in_any_order() {
         assert_eq!(value("FaultUnknownThroughput"), Some(&number("273")));
         assert_eq!(value("NoFaultInCalmThroughput"), Some(&number("2750")));
         assert_eq!(value("Outage"), Some(&number("150")));
-        assert!(matches!(value("NoFaultThroughput"), Some(Macro::Error(_))));
+        assert_matches!(value("NoFaultThroughput"), Some(Macro::Error(_)));
         // An outage weighs more in a shorter run.
         let mut names = macros.keys();
         let is_refused = |name: &&String| {
@@ -441,6 +440,6 @@ fn the_file_of_a_finding_lists_a_macro_for_each_of_its_numbers() {
     let rate = rate.trim_end_matches('†');
     assert!(plain(&files["search/finding.tex"]).contains(&format!("{rate} ops/s meet")));
     for (name, _) in ["sizes", "crash", "search"].into_iter().flat_map(listed) {
-        assert!(matches!(macros.get(&name), Some(Macro::Value(_))), "{name}");
+        assert_matches!(macros.get(&name), Some(Macro::Value(_)), "{name}");
     }
 }

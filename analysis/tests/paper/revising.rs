@@ -1,5 +1,6 @@
 //! An author names experiments, takes subsections over, and generates the paper again.
 
+use std::assert_matches;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -481,10 +482,7 @@ fn a_subsection_that_the_author_inputs_becomes_a_box_when_its_experiment_is_gone
     assert_eq!(files["experiment-mine.tex"], "My text");
     let mut notes = paper.left_out;
     notes.retain(|note| note.contains("has a box"));
-    assert!(
-        matches!(&notes[..], [note] if note.contains("tuesday=DIR")),
-        "{notes:?}"
-    );
+    assert_matches!(&notes[..], [note] if note.contains("tuesday=DIR"));
 }
 
 #[test]

@@ -35,7 +35,7 @@ impl Project {
     }
 
     fn read(&self, file: &str) -> String {
-        String::from_utf8_lossy(&fs::read(self.out().join(file)).unwrap()).into_owned()
+        String::from_utf8_lossy_owned(fs::read(self.out().join(file)).unwrap())
     }
 }
 

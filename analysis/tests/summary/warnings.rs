@@ -1,5 +1,6 @@
 //! A warning needs a cause, appears once, and marks the results that it puts in doubt.
 
+use std::assert_matches;
 use std::fs;
 
 use telegraft_formats::results::{LatencyUs, RunRow};
@@ -55,10 +56,7 @@ fn a_suspended_command_gets_one_warning() {
         ("steady", "throughput fell from 9 to 1 ops/s"),
     ];
     let (_dir, warnings) = run_with(2_000, &cells);
-    assert!(
-        matches!(&warnings[..], [only] if only.contains("suspended")),
-        "{warnings:?}"
-    );
+    assert_matches!(&warnings[..], [only] if only.contains("suspended"));
 }
 
 /// Two configurations, of which `change` tells one from the other. Steal slows one of its trials.
@@ -152,10 +150,7 @@ fn a_disturbed_run_that_is_invalid_distorts_nothing() {
     });
     let draft = sweep_draft(3, &[variant]);
     let warnings = &draft.summary().warnings;
-    assert!(
-        matches!(&warnings[..], [only] if only.contains("1 of 3 runs is invalid")),
-        "{warnings:?}"
-    );
+    assert_matches!(&warnings[..], [only] if only.contains("1 of 3 runs is invalid"));
 }
 
 #[test]

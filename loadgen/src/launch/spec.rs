@@ -91,9 +91,7 @@ impl Spec {
                 .map(|replicas| http_threads(replicas).min(max_threads).max(min_threads)),
             elects_early: self.elects_early,
             byte_proxies: self.byte_proxies,
-            uneven: placement
-                .map(|placement| placement.uneven())
-                .unwrap_or_default(),
+            uneven: placement.map_or_default(|placement| placement.uneven()),
             arguments,
             ..LocalOptions::new(binary, data_dir)
         };

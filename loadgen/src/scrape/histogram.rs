@@ -15,11 +15,12 @@ impl Histogram {
     /// inconsistent or have a negative bound.
     pub(super) fn from_buckets(mut buckets: Vec<(f64, f64)>) -> Option<Histogram> {
         buckets.sort_by(|(a, _), (b, _)| a.total_cmp(b));
-        let is_ascending = buckets.windows(2).all(|pair| {
-            let (bound, count) = pair[0];
-            let (next_bound, next_count) = pair[1];
-            bound < next_bound && count <= next_count
-        });
+        let is_ascending =
+            buckets
+                .array_windows()
+                .all(|[(bound, count), (next_bound, next_count)]| {
+                    bound < next_bound && count <= next_count
+                });
         let (first_bound, first_count) = buckets.first()?;
         let (last_bound, last_count) = buckets.last()?;
         let is_complete = *first_bound >= 0.0

@@ -48,7 +48,7 @@ fn without_colours(text: &str) -> String {
     let first = parts.next().unwrap_or_default();
     let others = parts.map(|part| {
         let end = part.trim_start_matches(|c| matches!(c, ' '..='?'));
-        end.strip_prefix(|c| matches!(c, '@'..='~')).unwrap_or(end)
+        end.trim_prefix(|c| matches!(c, '@'..='~'))
     });
     std::iter::once(first).chain(others).collect()
 }

@@ -574,7 +574,7 @@ fn first_step(row: &TrendRow) -> Option<NeighbourStep<'_>> {
 }
 
 fn in_clause(name: Option<String>) -> String {
-    name.map_or(String::new(), |name| format!(" in {name}"))
+    name.map_or_default(|name| format!(" in {name}"))
 }
 
 /// Returns the rows that sum up these configurations.

@@ -350,7 +350,7 @@ impl RunHistograms {
         };
         let missing_ops = &mut self.missing_ops;
         self.latencies.retain(|tag, _| {
-            let op = Op::from(tag.strip_suffix(SERVICE_SUFFIX).unwrap_or(tag));
+            let op = Op::from(tag.trim_suffix(SERVICE_SUFFIX));
             let known = op == *ALL || run.row(&op).is_some();
             if !known {
                 add_problem(format!("{} has no row of {op}: skipped", RunRow::FILE));

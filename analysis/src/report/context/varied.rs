@@ -238,11 +238,7 @@ impl Distinctions {
     }
 
     fn subject(group: &Group<'_>) -> [String; 2] {
-        Self::SUBJECT.map(|key| {
-            key.value(group)
-                .map(|value| value.to_string())
-                .unwrap_or_default()
-        })
+        Self::SUBJECT.map(|key| key.value(group).map_or_default(|value| value.to_string()))
     }
 
     /// Returns the keys that tell a group from the others.

@@ -23,7 +23,7 @@ const UNITS: [&str; 15] = [
 pub(crate) fn key_with(key: &str, word: &str) -> String {
     let unit = UNITS.iter().find(|unit| key.ends_with(*unit));
     let unit = unit.copied().unwrap_or("");
-    format!("{}_{word}{unit}", key.strip_suffix(unit).unwrap_or(key))
+    format!("{}_{word}{unit}", key.trim_suffix(unit))
 }
 
 #[cfg(test)]

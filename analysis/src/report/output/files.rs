@@ -171,6 +171,7 @@ fn has_table_name(path: &Path) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::io;
 
     use std::path::PathBuf;
@@ -302,9 +303,7 @@ mod tests {
                 fs::write(&path, content).expect("it can be written");
                 let before = read_tree(out.path());
                 let error = report("slos", "new", out.path()).expect_err("it is not ours");
-                assert!(
-                    matches!(&error, AnalysisError::Foreign { path: foreign } if *foreign == path)
-                );
+                assert_matches!(&error, AnalysisError::Foreign { path: foreign } if *foreign == path);
                 assert_eq!(read_tree(out.path()), before, "{name}");
             }
         }

@@ -278,8 +278,8 @@ fn drop_column_if_too_wide(table: Table, key: &str) -> Table {
 /// Returns the columns that say which configuration a row is.
 fn name_columns(rows: &[Row]) -> Vec<TextColumn> {
     let mut workloads = TextColumn::names("workload", rows, |row| truncated_name(&row.workload));
-    for (at, pair) in rows.windows(2).enumerate() {
-        if pair[0].workload == pair[1].workload {
+    for (at, [above, row]) in rows.array_windows().enumerate() {
+        if above.workload == row.workload {
             workloads.cells[at + 1].clear();
         }
     }

@@ -76,7 +76,7 @@ fn headline(experiment: &Experiment<'_>, all: &[Experiment<'_>]) -> Statement {
     Statement {
         topic: experiment.subject(Form::Short, all),
         sentences: experiment.headline(all),
-        causes: main.map_or(Vec::new(), |finding| finding.marks.causes()),
+        causes: main.map_or_default(|finding| finding.marks.causes()),
         has_caveats: is_doubtful(experiment.context(), &experiment.context().all()),
     }
 }

@@ -182,7 +182,7 @@ impl<'a> Manuscript<'a> {
 }
 
 fn read_text(path: &Path) -> String {
-    String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned()
+    String::from_utf8_lossy_owned(fs::read(path).unwrap_or_default())
 }
 
 fn without_comment(line: &str) -> &str {

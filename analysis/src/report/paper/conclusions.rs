@@ -531,7 +531,7 @@ pub(super) fn replicas_conclusion(context: &Context<'_>) -> Option<Conclusion> {
         let contention = sharing::contention(context, unlimited);
         sentences.push(format!(
             "Without CPU limits, {}{}",
-            contention.map_or(String::new(), |clause| format!("{clause}: ")),
+            contention.map_or_default(|clause| format!("{clause}: ")),
             uncapitalized(&finding.text())
         ));
     }

@@ -53,9 +53,8 @@ pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<Strin
 
 /// Returns the configurations that the sentence on delivery latency rests on.
 pub(super) fn delivery_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    results::latency::main_group(context).map_or(Vec::new(), |main| {
-        delivery::groups(context, main.directory())
-    })
+    results::latency::main_group(context)
+        .map_or_default(|main| delivery::groups(context, main.directory()))
 }
 
 /// Returns the notes that follow sentences on the latencies of `groups`, beside their table.

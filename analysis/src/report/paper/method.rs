@@ -160,7 +160,7 @@ pub(super) fn method(
     if let Some(sentence) = systems::versions_sentence(&context.all()) {
         paragraphs.push(paragraph(&Text::plain(sentence)));
     }
-    let versions = versions.map_or(String::new(), |versions| {
+    let versions = versions.map_or_default(|versions| {
         format!(
             " The comparison of two versions takes all its runs from the directory {}, whose report describes their machine and noise.",
             versions.directory()

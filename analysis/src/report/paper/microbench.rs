@@ -49,8 +49,7 @@ pub(super) fn files(directory: &Path) -> Result<Vec<GeneratedFile>, AnalysisErro
         paragraph(&Text::plain(sentences.join(" "))).trim_end(),
         document
             .table(TableId::Parts)
-            .map(Table::latex_on_wide_page)
-            .unwrap_or_default()
+            .map_or_default(Table::latex_on_wide_page)
     );
     let mut files = vec![GeneratedFile::tex("parts", &section)];
     for group in &document.sections {

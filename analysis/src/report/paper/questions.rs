@@ -126,7 +126,7 @@ impl PaperSection {
         let missing = self.missing_evidence;
         format!(
             "{}{}{}\n\n{}{}",
-            missing.map_or(String::new(), |text| with_advice(text, command, data)),
+            missing.map_or_default(|text| with_advice(text, command, data)),
             text.trim_end(),
             self.floats.references(),
             list(&self.details),

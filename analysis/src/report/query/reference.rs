@@ -30,7 +30,7 @@ impl Selection<'_> {
     pub(super) fn reference_label(&self) -> Option<String> {
         let References { dimension, rows } = self.references.as_ref()?;
         let level = dimension.levels[rows[0]].as_ref();
-        Some(level.map(|level| level.prose.clone()).unwrap_or_default())
+        Some(level.map_or_default(|level| level.prose.clone()))
     }
 
     /// Names the settings that keep rows from having a reference.

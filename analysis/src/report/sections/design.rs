@@ -97,7 +97,7 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         table.row(cells);
     }
     let sentence = format!("Common to all: {}.", common.join(", "));
-    let order = trial_order(context).map_or(String::new(), |order| format!(" {order}"));
+    let order = trial_order(context).map_or_default(|order| format!(" {order}"));
     table.caption = Text::plain(text_if(!common.is_empty(), sentence))
         .then(Text::plain(order))
         .then(Text::parse(
@@ -249,9 +249,7 @@ fn fdatasync(environment: &Environment) -> String {
     let append = &environment.fdatasync;
     let overwrite = environment
         .fdatasync_overwrite
-        .map_or(String::new(), |overwrite| {
-            format!("; p50 {} ms for overwrites", ms(overwrite.p50_us))
-        });
+        .map_or_default(|overwrite| format!("; p50 {} ms for overwrites", ms(overwrite.p50_us)));
     format!(
         "p50 {} ms, p90 {} ms, p99 {} ms, max {} ms ({} samples){overwrite}",
         ms(append.p50_us),

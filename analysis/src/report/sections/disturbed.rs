@@ -100,8 +100,7 @@ fn ramp_warning(context: &Context<'_>, audience: Audience) -> Option<String> {
         .iter()
         .max_by(|a, b| a.factor().total_cmp(&b.factor()))?;
     let groups = distinct(ramps.iter().map(|ramp| ramp.group));
-    let rows =
-        configuration_names(context, &groups).map_or(String::new(), |names| format!(" of {names}"));
+    let rows = configuration_names(context, &groups).map_or_default(|names| format!(" of {names}"));
     let place = text_if(
         groups.len() > 1,
         format!(" in {}", workload_and_load(context, largest.group)),

@@ -131,8 +131,7 @@ fn steady_state(run: &Run, text: &str) -> Cell {
 fn bottleneck(run: &Run) -> Cell {
     match limit(run) {
         Some(Limit::By(resource, utilization)) => {
-            let host =
-                limiting_host(run, resource).map_or(String::new(), |host| format!(" of {host}"));
+            let host = limiting_host(run, resource).map_or_default(|host| format!(" of {host}"));
             let percent = utilization * 100.0;
             Cell::phrase(
                 format!("{resource}{host} ({percent:.0} %)"),

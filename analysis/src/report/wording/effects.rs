@@ -175,9 +175,9 @@ impl Curve {
             endpoints.extend([first, last]);
             endpoints.sort_unstable();
         }
-        let comparisons = endpoints.windows(2).filter_map(|pair| {
-            let from = if self.is_numeric { pair[0] } else { first };
-            self.compare(from, pair[1], divide)
+        let comparisons = endpoints.array_windows().filter_map(|&[previous, to]| {
+            let from = if self.is_numeric { previous } else { first };
+            self.compare(from, to, divide)
         });
         comparisons.collect()
     }

@@ -124,8 +124,8 @@ pub(crate) fn ended_with_load(context: &Context<'_>, text: &str, group: &Group<'
 
 /// Like [`ended_with_load`], for a sentence that already names the whole load.
 pub(crate) fn ended_with_trials(text: &str, group: &Group<'_>) -> String {
-    let trials = few_trials(group.included_runs.len())
-        .map_or(String::new(), |trials| format!(", in {trials}"));
+    let trials =
+        few_trials(group.included_runs.len()).map_or_default(|trials| format!(", in {trials}"));
     capitalized(&format!("{text}{trials}."))
 }
 

@@ -73,9 +73,7 @@ pub(crate) fn sentence(data: &Data, run: &Run) -> String {
         .environment
         .as_ref()
         .map(|environment| environment.cpus);
-    let cpus = cpus.map_or(String::new(), |count| {
-        format!(" with {}", counted(count, "CPU"))
-    });
+    let cpus = cpus.map_or_default(|count| format!(" with {}", counted(count, "CPU")));
     format!(
         "The replicas and the load generator shared one {kind}machine{cpus}, and communicated over loopback."
     )

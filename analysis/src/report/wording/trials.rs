@@ -76,5 +76,5 @@ fn seconds(run: &Run) -> f64 {
 /// Returns the sentence that ends a caption: ` Based on 20 trials of 0.35 s.`
 pub(crate) fn in_caption(groups: &[&Group<'_>]) -> Text {
     let extent = count_and_length_by_workload(groups);
-    Text::plain(extent.map_or(String::new(), |extent| format!(" Based on {extent}.")))
+    Text::plain(extent.map_or_default(|extent| format!(" Based on {extent}.")))
 }

@@ -18,6 +18,7 @@
 //! | `environment.rs`, `disk.rs`, `later.rs`, `memory.rs`, `hosts.rs` | the machines and the build |
 //! | `resume.rs`, `unfinished.rs` | an interrupted suite's directory |
 //! | `system_record.rs`, `logins.rs` | what is stored of a system file, and of a host's name |
+//! | `version.rs`, `replace.rs` | refusing a later format version, and replacing a file atomically |
 //! | `lock.rs` | one writer per directory |
 //! | `error.rs` | errors |
 //! | `utc.rs` | times as text |

@@ -122,7 +122,7 @@ impl Selection {
                 self.add_with_extension(root, &path, OsStr::new("jar"))?;
                 return Ok(true);
             }
-            Ok((path, _)) if path.as_os_str().is_empty() => Omission::WholeDirectory,
+            Ok((path, _)) if path.is_empty() => Omission::WholeDirectory,
             Ok((path, metadata)) => {
                 if let Some(directory) = path.parent()
                     && let Some(extension) = path.extension()
@@ -171,7 +171,7 @@ impl Selection {
         if metadata.is_dir() {
             directories.push(path.clone());
         }
-        if !path.as_os_str().is_empty() {
+        if !path.is_empty() {
             self.add(path, &metadata)?;
         }
         while let Some(directory) = directories.pop() {
@@ -252,7 +252,7 @@ fn relative_to<'a>(root: &Path, path: &'a Path) -> &'a Path {
     let real = root.canonicalize().unwrap_or_else(|_| root.to_owned());
     let relative = path.strip_prefix(root).or(path.strip_prefix(real)).ok();
     match relative {
-        Some(empty) if empty.as_os_str().is_empty() => Path::new("."),
+        Some(empty) if empty.is_empty() => Path::new("."),
         _ => relative.unwrap_or(path),
     }
 }

@@ -157,7 +157,7 @@ async fn read_version(binary: &Path) -> io::Result<String> {
     let mut printed = Vec::new();
     output.rewind()?;
     output.take(MAX_VERSION_BYTES).read_to_end(&mut printed)?;
-    Ok(String::from_utf8_lossy(&printed).into_owned())
+    Ok(String::from_utf8_lossy_owned(printed))
 }
 
 /// Returns another version of an installed program that has runs in the result directory. Only the

@@ -306,7 +306,7 @@ fn head(path: &Path, max_bytes: u64) -> Vec<u8> {
 fn script_text(path: &Path) -> Option<String> {
     let is_script =
         SCRIPT_EXTENSIONS.contains(&extension(path)) || head(path, SHEBANG.len() as u64) == SHEBANG;
-    is_script.then(|| String::from_utf8_lossy(&head(path, MAX_SCRIPT_BYTES)).into_owned())
+    is_script.then(|| String::from_utf8_lossy_owned(head(path, MAX_SCRIPT_BYTES)))
 }
 
 /// Returns the words outside lines of comments: `raft-log.js` gives itself, `raft-log` and `js`.

@@ -314,6 +314,8 @@ pub(super) fn operations(rows: &[ElectionRow]) -> Vec<(&'static str, Counts)> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -326,8 +328,8 @@ mod tests {
             median(&times.iter().map(row).collect::<Vec<_>>())
         };
         let exact = median_of(&[None, Some(299.325), Some(10.0)]);
-        assert!(matches!(exact, LatencyUs::Known(299_325)));
+        assert_matches!(exact, LatencyUs::Known(299_325));
         let unended = median_of(&[None, None, Some(10.0)]);
-        assert!(matches!(unended, LatencyUs::BeyondTimeout));
+        assert_matches!(unended, LatencyUs::BeyondTimeout);
     }
 }

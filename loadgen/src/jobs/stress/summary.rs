@@ -194,7 +194,7 @@ fn push_situations(verdict: &StressVerdict, plan: &Plan, lines: &mut Vec<String>
     for (index, (situation, is_tested)) in verdict.course.iter().enumerate() {
         let outcome = if *is_tested { "tested" } else { "not tested" };
         let needs = situation.needs(verdict.replicas, &plan.kinds);
-        let needs = needs.map(|needs| format!(" ({needs})")).unwrap_or_default();
+        let needs = needs.map_or_default(|needs| format!(" ({needs})"));
         let name = if index == 0 { "Situations" } else { "" };
         let prefix = verbatim_field(name, &format!("{outcome:<12}"));
         lines.push(wrapped(&prefix, &format!("{}{needs}", situation.text())));

@@ -99,7 +99,7 @@ impl<'a> YcsbPhase<'a> {
             (OVERALL, _) => {}
             _ if self.repeats_hdr(section) => {}
             _ => {
-                let section = section.strip_prefix("Hdr").unwrap_or(section);
+                let section = section.trim_prefix("Hdr");
                 let index = match self.sections.iter().position(|other| other.name == section) {
                     Some(index) => index,
                     None => {
@@ -308,5 +308,5 @@ impl<'a> YcsbPhase<'a> {
 }
 
 fn without_intended(section: &str) -> &str {
-    section.strip_prefix(INTENDED).unwrap_or(section)
+    section.trim_prefix(INTENDED)
 }

@@ -144,7 +144,7 @@ fn spreadsheet_text(text: &str) -> String {
 
 /// Returns a number without exponent; empty if it is infinite or NaN.
 fn decimal_digits(number: Number) -> String {
-    measured(number).map_or(String::new(), |value| value.to_string())
+    measured(number).map_or_default(|value| value.to_string())
 }
 
 /// Rounds a number to the digits that were measured. Returns `None` if it is infinite or NaN.

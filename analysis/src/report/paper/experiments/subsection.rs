@@ -67,7 +67,7 @@ impl<'r> Experiment<'r> {
             Subject::Telegraft => Some("Telegraft"),
             subject => Some(subject.name()),
         };
-        let system = other_system.map_or(String::new(), |system| format!(", for {system}"));
+        let system = other_system.map_or_default(|system| format!(", for {system}"));
         let suite = Suite::of(&report.context);
         let topic = suite.map_or_else(
             || description::heading(&report.context),

@@ -88,7 +88,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     }
     if let Some(counts) = replicas_audited_in_part(runs()) {
         let systems =
-            systems_audited_in_part(runs()).map_or(String::new(), |names| format!(" of {names}"));
+            systems_audited_in_part(runs()).map_or_default(|names| format!(" of {names}"));
         let mut rows = runs().filter(|run| run.audited_in_part().is_some());
         let Retention { clause, sentence } = Retention::in_runs(rows.clone());
         let reason = " Without local reads, the audit can read only the leader.";

@@ -112,7 +112,7 @@ fn sentence(
             let change = difference(highest.group, lowest.group, &delivery(), metric);
             let caveat = change
                 .and_then(doubt)
-                .map_or(String::new(), |doubt| format!("; trials show {doubt}"));
+                .map_or_default(|doubt| format!("; trials show {doubt}"));
             format!("ranges from {} to {}{caveat}", lowest.text, highest.text)
         }
     };

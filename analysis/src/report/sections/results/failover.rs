@@ -159,7 +159,7 @@ pub(crate) fn has_several_faults(group: &Group<'_>) -> bool {
 fn duration_suffix(run: &Run, faults: &[&EventRow]) -> String {
     let durations: Option<Vec<f64>> = faults.iter().map(|fault| duration_s(run, fault)).collect();
     let range = span(durations.unwrap_or_default(), two_digits);
-    range.map_or(String::new(), |seconds| format!(" of {seconds} s"))
+    range.map_or_default(|seconds| format!(" of {seconds} s"))
 }
 
 /// Rounds to two significant digits, which hides the jitter of the faults' timers.
@@ -310,7 +310,7 @@ pub(crate) fn lost_quorum(context: &Context<'_>, quoted: &[&Group<'_>]) -> Optio
 
 /// Like [`lost_quorum`], for all configurations that the `main` finding does not quote.
 pub(crate) fn lost_quorum_beside(context: &Context<'_>, main: Option<&Finding>) -> Option<String> {
-    let quoted = main.map_or(Vec::new(), |main| main.marks.quoted.groups_in(context));
+    let quoted = main.map_or_default(|main| main.marks.quoted.groups_in(context));
     let mut others = with_faults(context).concat();
     others.retain(|group| !quoted.contains(group));
     lost_quorum(context, &others)

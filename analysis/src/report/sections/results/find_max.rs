@@ -70,7 +70,7 @@ fn latency_cell(capacity: &Capacity<'_>, probe: &ProbeRow, percentile: Percentil
 
 fn doubts(context: &Context<'_>, capacity: &Capacity<'_>, probe: &ProbeRow) -> Vec<Doubt> {
     let run = capacity.run(probe);
-    run.map_or(Vec::new(), |run| context.doubts_of_run(run))
+    run.map_or_default(|run| context.doubts_of_run(run))
 }
 
 /// One latency limit of an SLO.

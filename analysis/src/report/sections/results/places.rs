@@ -164,7 +164,7 @@ fn medians(rows: &[&Row<'_, '_>], text: impl Fn(&Row<'_, '_>) -> String) -> Stri
 /// Returns a remark in parentheses if one of the rows has too few trials for a confidence interval.
 fn trials_clause(rows: &[&Row<'_, '_>]) -> String {
     let trials = rows.iter().map(|row| row.group.included_runs.len());
-    phrases::too_few_for_interval(trials).map_or(String::new(), |remark| format!(" ({remark})"))
+    phrases::too_few_for_interval(trials).map_or_default(|remark| format!(" ({remark})"))
 }
 
 /// Describes the cost of a distant or slow minority. The compared rows have the same lower bound,

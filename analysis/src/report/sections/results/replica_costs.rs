@@ -139,7 +139,7 @@ fn cpu_limit_explanation(rows: &[Vec<&Group<'_>>]) -> Option<Text> {
 
 /// For example `−35 % (−40 to −30)`.
 fn change(comparison: Difference) -> String {
-    let interval = comparison.ratio.interval.map_or(String::new(), |ends| {
+    let interval = comparison.ratio.interval.map_or_default(|ends| {
         let [low, high] = [ends.low, ends.high].map(signed_percent);
         format!(" ({low} to {high})")
     });
@@ -170,7 +170,7 @@ fn name(context: &Context<'_>, group: &Group<'_>) -> String {
 /// In CSV, the cell has the change in percent.
 fn change_cell(comparison: Difference) -> Cell {
     let percent = |ratio: f64| Cell::number(Some((ratio - 1.0) * 100.0));
-    let ends = comparison.ratio.interval.map_or(Vec::new(), |ends| {
+    let ends = comparison.ratio.interval.map_or_default(|ends| {
         vec![
             ("95_low", percent(ends.low)),
             ("95_high", percent(ends.high)),

@@ -218,9 +218,8 @@ fn effect_under(
         let workload = smallest.config().workload.clone();
         [vec![workload], describe(context, smallest, &omitted)].concat()
     });
-    let under_limit = limit.map_or(String::new(), |limit| {
-        format!(" under {}", phrases::setting(limit, smallest.config()))
-    });
+    let under_limit = limit
+        .map_or_default(|limit| format!(" under {}", phrases::setting(limit, smallest.config())));
     let delayed_acks = waits_for_ack(smallest).then(|| DELAYED_ACKS.to_owned());
     Some(Finding {
         anchor: "replicas",

@@ -129,7 +129,7 @@ pub(in crate::report::wording) fn rtt_range(row: &RunLine) -> String {
 
 fn pairs_in_use(row: &RunLine) -> Vec<Pair> {
     row.places()
-        .map_or(Vec::new(), |places| places.pairs().collect())
+        .map_or_default(|places| places.pairs().collect())
 }
 
 fn milliseconds(time: Duration) -> f64 {

@@ -318,9 +318,7 @@ impl TableWriter<'_> {
             let header_cell = |column: &LatexColumn| {
                 let at = (line + column.header.len()).checked_sub(height);
                 let header = at.and_then(|at| column.header.get(at));
-                header.map_or(String::new(), |header| {
-                    format!("{{{}}}", escape::escape(header))
-                })
+                header.map_or_default(|header| format!("{{{}}}", escape::escape(header)))
             };
             text += &row(self.columns.iter().map(header_cell));
         }
