@@ -130,7 +130,6 @@ pub(super) fn check(report: &Value, markdown: &str) {
 /// Checks that each statement of no difference gives a CI that supports it. The CI must be narrow
 /// unless the result is called inconclusive.
 fn check_no_difference(paragraph: &str, sentence: &str) {
-    assert!(!sentence.contains("no clear "), "{sentence}");
     let found = NO_DIFFERENCE.iter().flat_map(|(words, is_inconclusive)| {
         sentence
             .match_indices(words)

@@ -171,7 +171,7 @@ fn a_count_that_equals_the_rate_of_a_replay_gets_no_decimals() {
     });
     let report = markdown(&paths);
     // Each directory has three runs.
-    assert!(!report.contains("Z | 3.00 |"), "{report}");
+    assert!(report.contains("Z | 3 |"), "{report}");
 }
 
 #[test]

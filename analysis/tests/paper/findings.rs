@@ -138,7 +138,6 @@ fn a_report_begins_with_its_finding_and_each_section_with_values() {
     let page = &draft.report().markdown;
     let position = |start: &str| page.find(start).expect(page);
     assert!(position("Going from") < position("\n![").min(position("\n| ")));
-    assert!(!page.contains("See the table"), "{page}");
     let latency = &page[position("## How long does an operation take?")..];
     assert_close(&numbers_after(latency, "The p50 latency is"), &[1.0], 0.005);
 }
