@@ -1,7 +1,7 @@
 //! What commands print, and where their results go.
 
 use std::io::{self, ErrorKind, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use crate::exit::Failure;
 use crate::help::heading;

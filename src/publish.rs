@@ -122,7 +122,7 @@ fn write(draft: &Draft, directories: &[PathBuf], out: &Path) -> Result<(), Failu
 /// Returns the command that reports on `directories`, for the user to copy.
 pub(crate) fn report_command(directories: &[PathBuf], options: &[&str]) -> String {
     let mut words = vec!["telegraft report".to_owned()];
-    words.extend(directories.iter().map(|path| shell_word(path)));
+    words.extend(directories.iter().map(shell_word));
     words.extend(options.iter().map(|&option| option.to_owned()));
     words.join(" ")
 }

@@ -3,6 +3,7 @@
 use std::fs;
 
 use telegraft_formats::results::{Measurement, RunLine};
+use telegraft_formats::workload::counted;
 use tempfile::TempDir;
 
 use crate::harness::slot;
@@ -47,7 +48,10 @@ async fn a_recording_is_replayed_operation_by_operation() {
         .exits_by_schedule();
     let text = fs::read_to_string(&recording).expect("a recording");
     let lines: Vec<&str> = text.lines().skip(1).collect();
-    let noted = format!("recorded {} operations in {recording}", lines.len());
+    let noted = format!(
+        "recorded {} in {recording}",
+        counted(lines.len(), "operation")
+    );
     assert!(output.stderr.contains(&noted), "{}", output.stderr);
     // The recording also contains the warm-up.
     let recorded = Results::open(&first);

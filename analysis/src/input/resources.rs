@@ -185,12 +185,6 @@ impl Run {
         costs.into_iter().reduce(Cost::pooled)
     }
 
-    /// Whether the scrapes have any counter. Those of a stress run have only log positions.
-    pub(crate) fn has_counters(&self) -> bool {
-        let mut usages = self.usages(Replicas::All);
-        usages.any(|usage| usage.cpu_s.is_known() || usage.peak_bytes.is_some())
-    }
-
     /// Adds up a counter over all replicas. The sum is unknown unless the counters of all replicas
     /// cover the same seconds: a killed replica takes its last counts with it.
     fn cost_of_cluster(&self, counter: fn(&ReplicaTotals) -> &Counter) -> Option<Cost> {

@@ -38,7 +38,7 @@ fn apply_suffix(row: &mut RunRow) {
             ("far", Ok(value)) => row.client_rtt_us = Some(value.into()),
             _ => continue,
         }
-        row.config_hash += &key_and_value.concat();
+        row.config_hash += &[key, value].concat();
     }
 }
 

@@ -8,13 +8,12 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use hdrhistogram::Histogram;
 use telegraft_formats::results::{
-    ArrivalModel, AuditResult, ClusterRow, IntervalRow, LogStorage, Operation, ReadConsistency,
+    ArrivalModel, AuditResult, ClusterRow, IntervalRow, LogStorage, ReadConsistency,
     ReplicaMailbox, ResultDir, Row as _, RunRow, RunVerdict, SCHEMA_VERSION, SteadyResult, Tenths,
     latency_histogram,
 };
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::Targets;
-use telegraft_generator::engine::recorder::Counts;
 
 const OPERATIONS: [&str; 4] = ["send", "read", "inbox", "join"];
 
@@ -120,13 +119,6 @@ fn latencies(median_us: f64) -> Histogram<u64> {
 
 fn row(run: usize, seconds: u32, op: &str, histogram: &Histogram<u64>) -> RunRow {
     let configuration = run / TRIALS;
-    let counts = Counts {
-        attempts: histogram.len(),
-        ok: histogram.len(),
-        completed: histogram.len() as f64,
-        response: histogram.clone(),
-        ..Counts::default()
-    };
     RunRow {
         run_id: id(run),
         config_hash: format!("{configuration:08x}"),
@@ -155,8 +147,15 @@ fn row(run: usize, seconds: u32, op: &str, histogram: &Histogram<u64>) -> RunRow
         generator_delay_p99_us: Some(148),
         steady: SteadyResult::Steady.into(),
         audited_replicas: Some(3),
-        ..counts.run_row(Operation::All, f64::from(seconds))
+        schema_version: SCHEMA_VERSION,
+        duration_s: f64::from(seconds),
+        response_mean_us: Some(histogram.mean()),
+        attempts: histogram.len(),
+        ok: histogram.len(),
+        ok_per_s: histogram.len() as f64 / f64::from(seconds),
+        ..RunRow::default()
     }
+    .with_percentiles(histogram, histogram)
 }
 
 fn intervals(seconds: u32) -> Vec<IntervalRow> {

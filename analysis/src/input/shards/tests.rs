@@ -2,11 +2,11 @@
 
 use hdrhistogram::Histogram;
 use telegraft_formats::results::{
-    LogStorage, Operation, ReadConsistency, ReplicaMailbox, SteadyResult, latency_histogram,
+    LogStorage, Operation, ReadConsistency, ReplicaMailbox, SCHEMA_VERSION, SteadyResult,
+    latency_histogram,
 };
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::{Kind, Targets};
-use telegraft_generator::engine::recorder::Counts;
 
 use super::*;
 
@@ -33,15 +33,6 @@ pub(crate) fn run(shard: &str, latencies: &[u64], failed: u64) -> Run {
     let response = histogram(latencies);
     let halves: Vec<u64> = latencies.iter().map(|us| us / 2).collect();
     let service = histogram(&halves);
-    let counts = Counts {
-        attempts: response.len() + failed,
-        ok: response.len(),
-        completed: response.len() as f64,
-        failed,
-        response: response.clone(),
-        service: Some(service.clone()),
-        ..Counts::default()
-    };
     let row = RunRow {
         run_id: "telegraft-3-send-t1".to_owned(),
         config_hash: "00ff".to_owned(),
@@ -74,8 +65,16 @@ pub(crate) fn run(shard: &str, latencies: &[u64], failed: u64) -> Run {
         steady: SteadyResult::Steady.into(),
         slo: SloResult::Met.into(),
         audited_replicas: Some(3),
-        ..counts.run_row(Operation::Kind(Kind::Send), DURATION_S)
-    };
+        schema_version: SCHEMA_VERSION,
+        duration_s: DURATION_S,
+        op: Operation::Kind(Kind::Send).into(),
+        attempts: response.len() + failed,
+        ok: response.len(),
+        ok_per_s: response.len() as f64 / DURATION_S,
+        failed,
+        ..RunRow::default()
+    }
+    .with_percentiles(&response, &service);
     let tagged = [("send", response), ("send-service", service)];
     Run {
         latencies: tagged

@@ -123,7 +123,7 @@ pub(super) fn left_out(outline: &Outline, questions: &PartReport<'_>) -> Vec<Str
                 "repeats configurations of {subject} that another directory has, so the paper leaves it out"
             )
         };
-        let argument = shell_word(&format!(
+        let argument = shell_word(format!(
             "{}={}",
             directory_name(path).replace('=', "-"),
             path.display()
@@ -246,8 +246,7 @@ fn renaming(id: &str, name: &Name) -> String {
 /// Says how the author gives an unused file to an experiment that could claim it.
 fn how_to_move(author: &AuthorFiles, role: Role, id: &str, claimant: &Name) -> String {
     let new_id = &claimant.id;
-    let [from, to] =
-        [id, new_id].map(|id| shell_word(&author.directory.join(role.file(id)).to_string_lossy()));
+    let [from, to] = [id, new_id].map(|id| shell_word(author.directory.join(role.file(id))));
     let step = match role {
         _ if author.has(role, new_id) => format!("move its text into {to}"),
         Role::Subsection => format!("{}, and run: mv {from} {to}", renaming(id, claimant)),

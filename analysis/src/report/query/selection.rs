@@ -109,7 +109,7 @@ impl<'a> Selection<'a> {
             if rows.is_err()
                 && let Some(earlier) = filters[..nth].iter().find(is_same_setting)
             {
-                let both = shell_word(&format!("{earlier},{}", filter.values));
+                let both = shell_word(format!("{earlier},{}", filter.values));
                 return Err(QueryError::Conflict(format!(
                     "a result must match every --where. For several values, write --where {both}"
                 )));

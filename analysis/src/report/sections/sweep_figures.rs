@@ -19,7 +19,6 @@ use crate::report::context::varied::Varied;
 use crate::report::document::{Figure, Text};
 use crate::report::query::{PlotLayout, QueryError, Results, View};
 use crate::report::wording::cells::{estimate_in_plot, heading, numbered};
-use crate::report::wording::phrases;
 
 pub(super) const LATENCY: &[Metric] = &[Metric::P50, Metric::P99];
 

@@ -21,7 +21,6 @@ use crate::report::document::Text;
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{has_many_excluded, invalid_reason_in_words, is_excluded};
 use crate::report::wording::minor_flaws;
-use crate::report::wording::phrases;
 
 /// Finding the leader delays every fault a little. A longer delay than this gets a warning.
 const MAX_FAULT_DELAY_S: f64 = 0.25;

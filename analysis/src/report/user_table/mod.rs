@@ -28,7 +28,6 @@ use crate::report::document::text::shortened;
 use crate::report::document::{
     Block, Cell, Column, ColumnKind, Document, Doubt, OPEN_PLOTS, Section, Table, Text, doubts,
 };
-use crate::report::output::own_files;
 use crate::report::query::View;
 use crate::report::wording::effects;
 use comparisons::Effects;

@@ -13,8 +13,8 @@ use crate::groups::pairing::{Change, Difference};
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{has_native_protocol, is_default, is_null_system};
 use crate::lists::{distinct, grouped_by};
-use crate::number::{change_in_words, count, signed_percent, than_or_as};
-use crate::prose::{join_non_empty, listed, text_if};
+use crate::number::{change_in_words, signed_percent, than_or_as};
+use crate::prose::{capitalized, join_non_empty, listed, text_if};
 use crate::report::context::Context;
 use crate::stats::MIN_TRIALS;
 

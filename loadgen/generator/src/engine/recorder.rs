@@ -21,7 +21,7 @@ use std::time::Duration;
 use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 use telegraft_formats::results;
-use telegraft_formats::results::{LatencyUs, Operation, RunRow, SCHEMA_VERSION, Tenths};
+use telegraft_formats::results::{Operation, RunRow, SCHEMA_VERSION, Tenths};
 use telegraft_formats::workload::Kind;
 use tokio::time::Instant;
 
@@ -178,9 +178,6 @@ impl Counts {
     /// Returns a row of `runs.csv` with the columns that follow from these counts, measured over
     /// `seconds`. The other columns are empty or 0.
     pub fn run_row(&self, op: Operation, seconds: f64) -> RunRow {
-        let service = self.service();
-        let response_at = |per_mille| LatencyUs::at(&self.response, per_mille, self.missed());
-        let service_at = |per_mille| LatencyUs::at(service, per_mille, self.missed());
         let mut ok_per_s = self.completed / seconds;
         if self.completed.fract() > 0.0 {
             // With fractions of operations the rate is an estimate, so round it to six digits.
@@ -203,17 +200,9 @@ impl Counts {
             unfinished: self.unfinished,
             ok_per_s,
             response_mean_us,
-            response_p50_us: response_at(500),
-            response_p90_us: response_at(900),
-            response_p95_us: response_at(950),
-            response_p99_us: response_at(990),
-            response_p999_us: response_at(999),
-            response_max_us: response_at(1000),
-            service_p50_us: service_at(500),
-            service_p99_us: service_at(990),
-            service_p999_us: service_at(999),
             ..RunRow::default()
         }
+        .with_percentiles(&self.response, self.service())
     }
 
     fn add_attempts(&mut self, tries: &Tries) {

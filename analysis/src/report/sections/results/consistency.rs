@@ -6,7 +6,6 @@ use telegraft_formats::workload::counted;
 use super::growth::has_unfinished_join;
 use crate::groups::group::Group;
 use crate::input::cluster::LagSample;
-use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::input::situations::SituationOutcome;
 use crate::input::stress::StressOutcome;

@@ -4,7 +4,6 @@ use telegraft_formats::results::Operation;
 use telegraft_formats::workload::Kind;
 
 use super::sharing::leader_cpu_us_per_op;
-use crate::groups::group::Group;
 use crate::groups::metric::{Metric, Replicas};
 use crate::input::cluster::ReplicaTotals;
 use crate::input::counter::Counter;
@@ -14,7 +13,6 @@ use crate::number::mean;
 use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, TableId, Text, explanations};
 use crate::report::wording::cells::{self, estimate};
-use crate::stats::MIN_TRIALS;
 
 /// If more than this fraction of the sends have no known outcome, the log's messages are unknown.
 const MAX_UNKNOWN_SENDS: f64 = 0.01;

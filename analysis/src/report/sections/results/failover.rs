@@ -23,7 +23,6 @@ pub(crate) use crate::report::wording::outages::{
 };
 use crate::report::wording::outages::{mean_of, trial_outages_ms};
 use crate::report::wording::phrases::{self, replicas};
-use crate::stats;
 
 const CAPTION: &str =
     "The longest time after a fault in which clients waited and no write succeeded.";

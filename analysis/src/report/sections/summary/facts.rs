@@ -24,7 +24,7 @@ use crate::report::sections::results::systems::durability_label;
 use crate::report::sections::results::{elections, replicas, stress, sweep};
 use crate::report::sections::{disturbed, own_program, warnings};
 use crate::report::wording::description::{Description, Scope};
-use crate::report::wording::{notes, phrases, trials};
+use crate::report::wording::{notes, trials};
 use crate::stats::MIN_TRIALS;
 
 /// What a fact is about.

@@ -6,6 +6,7 @@ use hdrhistogram::Histogram;
 use serde::de::Visitor;
 use serde::{Deserialize, Serialize};
 
+use super::RunRow;
 use crate::results::Percentile;
 
 /// A latency percentile.
@@ -78,6 +79,28 @@ impl LatencyUs {
         }
         // Not reached: rank ≤ scheduled − missed by the rule above.
         LatencyUs::BeyondTimeout
+    }
+}
+
+impl RunRow {
+    /// Sets the percentiles from the times of the successful operations, in microseconds. The row
+    /// must already count the other operations.
+    pub fn with_percentiles(self, response: &Histogram<u64>, service: &Histogram<u64>) -> RunRow {
+        let missed = self.failed + self.unknown + self.unfinished;
+        let response_at = |per_mille| LatencyUs::at(response, per_mille, missed);
+        let service_at = |per_mille| LatencyUs::at(service, per_mille, missed);
+        RunRow {
+            response_p50_us: response_at(500),
+            response_p90_us: response_at(900),
+            response_p95_us: response_at(950),
+            response_p99_us: response_at(990),
+            response_p999_us: response_at(999),
+            response_max_us: response_at(1000),
+            service_p50_us: service_at(500),
+            service_p99_us: service_at(990),
+            service_p999_us: service_at(999),
+            ..self
+        }
     }
 }
 

@@ -236,9 +236,9 @@ fn partition_effect(context: &Context<'_>) -> Cell {
         extras.push(("what", Cell::text("frame dropped")));
         extras.push(("broken_connections", Cell::count(broken)));
     }
-    let counted =
+    let with_counts =
         verdicts(context).filter(|verdict| in_namespaces(verdict) && verdict.cuts_counted);
-    let totals: Vec<LinkTotals> = counted.map(|verdict| verdict.link_totals).collect();
+    let totals: Vec<LinkTotals> = with_counts.map(|verdict| verdict.link_totals).collect();
     if !totals.is_empty() {
         let dropped = sum(totals.iter().map(|links| links.dropped_by_cuts));
         let rejected = sum(totals.iter().map(|links| links.broken));
