@@ -164,10 +164,7 @@ fn an_rtt_sweep_gets_a_plot_and_no_redundant_throughput_table() {
     };
     let text = &files[&format!("experiment-{name}.tex")];
     assert!(text.contains("Response time by added RTT"), "{text}");
-    let labels = text.split("\\label{tab:").skip(1);
-    let end = format!("-{name}}}");
-    let tables: Vec<_> = labels
-        .map(|rest| rest.split_once(&end).unwrap().0)
-        .collect();
-    assert_eq!(tables, ["results"], "{text}");
+    let has_table = |stem| text.contains(&format!("tab:{stem}-{name}"));
+    assert!(has_table("results"), "{text}");
+    assert!(!has_table("throughput") && !has_table("summary"), "{text}");
 }

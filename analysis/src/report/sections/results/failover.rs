@@ -14,7 +14,9 @@ use crate::lists::{distinct, grouped_by};
 use crate::number::{Number, sig3};
 use crate::prose::{capitalized, listed, span, text_if};
 use crate::report::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
-use crate::report::document::{Cell, Column, Role, Table, TableId, Text, explanations};
+use crate::report::document::{
+    Cell, Column, Role, Table, TableId, Text, are_unknown, explanations,
+};
 use crate::report::sections::finding::{Finding, Qualifiers, after_faults, names};
 use crate::report::wording::cells;
 use crate::report::wording::labels::label_among;
@@ -223,7 +225,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         + &text_if(lacks_writes, NO_WRITES_CAPTION)
         + &text_if(has_catch_ups, CATCH_UP_CAPTION);
     table.prepend_caption(&caption);
+    // Most columns concern only some faults.
     table
+        .without_columns(|column, cells| are_unknown(cells) && !column.key.starts_with("failover_"))
 }
 
 /// Names the faults of each workload. The table has their outages.

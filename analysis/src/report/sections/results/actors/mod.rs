@@ -19,7 +19,7 @@ use crate::input::run::{Run, sum};
 use crate::number::{Number, all_digits, mean, sig3};
 use crate::prose::{listed, text_if};
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, ColumnKind, Table, TableId, Text, are_unknown};
 use crate::report::wording::caveats::{far_behind, lag, workload_and_load};
 use crate::report::wording::cells;
 use crate::report::wording::phrases;
@@ -243,7 +243,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             p99_ci,
         ]);
     }
-    table
+    // Only the columns that tell the rows apart name them.
+    table.without_columns(|column, cells| column.kind == ColumnKind::Text && are_unknown(cells))
 }
 
 /// Returns a narrower table, with each confidence interval beside its value.
