@@ -84,8 +84,8 @@ pub(crate) fn open(
 }
 
 /// Converts text to UTF-8 from the encoding of its byte-order mark. Without such a mark, the bytes
-/// stay as they are, and the parser of lines validates them.
-fn decoder(input: impl Read) -> impl Read {
+/// stay as they are, so the caller must validate them.
+pub fn decoder(input: impl Read) -> impl Read {
     DecodeReaderBytesBuilder::new()
         .utf8_passthru(true)
         .strip_bom(true)

@@ -231,6 +231,7 @@ pub use error::{Conflict, HistoryError, JsonError, LineError};
 pub use explain::USUAL_CAUSE;
 pub use fault::{ENDS, Fault, INTERRUPT, RESTARTS};
 pub use in_memory::History;
+pub use input_file::decoder;
 pub use limits::{MAX_EXPORTED_LIST_BYTES, MAX_HISTORY_BYTES, MAX_LINE_BYTES, MAX_WHOLE_BYTES};
 pub use line::{Event, Line, parse_line};
 pub use op::{Completion, Consistency, EventType, Kind, Op};

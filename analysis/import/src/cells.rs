@@ -3,8 +3,9 @@
 use crate::choices::Choices;
 use crate::column::Column;
 use crate::error::Refusal;
-use crate::files::{Line, Skipped, Source};
+use crate::files::{Line, Source};
 use crate::names::unit;
+use crate::rows::{Skip, Skipped};
 use crate::{long_form, totals};
 
 /// The row limit. All rows stay in memory.
@@ -55,7 +56,7 @@ pub(crate) fn read(
     let mut bytes = 0;
     for source in sources {
         let first_row = rows;
-        source.for_each_row_or_total(&mut cells.skipped, |row, line| {
+        source.for_each_row(Skip::Comments, &mut cells.skipped, |row, line| {
             for (at, column) in cells.columns.iter_mut().enumerate() {
                 let text = row.cell(at);
                 column.push(text, line);

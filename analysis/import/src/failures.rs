@@ -9,7 +9,7 @@ use crate::outcome_cells::{Notation, Outcome};
 use crate::outcome_columns::{OutcomeColumn, Role};
 use crate::outcome_labels;
 use crate::status_conflicts::StatusConflict;
-use crate::survey::ValueCounts;
+use crate::value_counts::ValueCounts;
 
 /// The requests behind one row of a reduced log.
 #[derive(Clone, Copy, Debug, Default)]

@@ -1,18 +1,16 @@
-//! Reads the rows of one or more files as if they were one, with extra columns for what differs
-//! in the paths.
+//! Opens one or more files as if they were one, with extra columns for what differs in the paths.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 use std::fmt;
 use std::fs::File;
-use std::io::{Cursor, Read};
+use std::io::{self, Cursor, Read};
 use std::iter::zip;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use rayon::prelude::*;
 use telegraft_formats::csv_reader::number::DecimalMark;
-use telegraft_formats::csv_reader::{
-    self, Cause, CsvFile, Failure, HeaderScore, RawRow, normal_name,
-};
+use telegraft_formats::csv_reader::{self, Failure, HeaderScore, Layout, normal_name};
 use telegraft_formats::workload::printable;
 use telegraft_formats::workload::trace::other_format::{OtherFormat, START_BYTES};
 
@@ -21,14 +19,12 @@ use crate::choices::{Choices, RowKind};
 use crate::column::{Basis, Column};
 use crate::error::Refusal;
 use crate::names::Meaning;
-use crate::totals::has_total_word;
-use crate::{jmeter, long_form, paths};
+use crate::remarks::RemarkFinder;
+use crate::rows::Origin;
+use crate::{long_form, paths};
 
 /// The prefix for a path-derived column whose name collides with a column in the files.
 pub(crate) const PATH_PREFIX: &str = "path_";
-
-/// The most lines with totals and remarks. Their numbers stay in memory.
-const MAX_SKIPPED: usize = 1_000_000;
 
 /// The line from which a cell comes.
 #[derive(Clone, Debug, Default)]
@@ -42,26 +38,6 @@ pub struct Line {
     pub(crate) decimal: DecimalMark,
     /// Whether the file ends within this line.
     pub lacks_line_break: bool,
-}
-
-/// The lines without data.
-#[derive(Clone, Debug, Default)]
-pub struct Skipped {
-    /// Totals, comments and repeated headers.
-    pub remarks: Vec<Line>,
-    /// Last lines that their writer did not finish.
-    pub cut_off: Vec<Line>,
-    /// How many of the `remarks` have a word for a total in the column at each position.
-    pub(crate) totals_by_column: BTreeMap<usize, usize>,
-}
-
-/// Which lines a pass over a file skips, besides those with too few or too many fields.
-#[derive(Clone, Copy, PartialEq)]
-enum Skip {
-    Nothing,
-    /// Comments and repeated headers.
-    Comments,
-    CommentsAndTotals,
 }
 
 impl PartialEq for Line {
@@ -98,36 +74,18 @@ pub(crate) struct Source<'a> {
     /// The position of each of the file's columns among all columns.
     pub(crate) positions: Vec<usize>,
     /// One for each of all columns.
-    origins: Vec<Origin>,
-}
-
-/// Where the rows of a file have the cell of a column.
-enum Origin {
-    Field(usize),
-    /// A value from the path, or an empty one if the file lacks the column.
-    Fixed(String),
-}
-
-/// A row with a cell for each column. A long log is read faster if only the needed cells are cut
-/// out.
-pub(crate) struct Row<'r> {
-    fields: RawRow<'r>,
-    origins: &'r [Origin],
-}
-
-impl<'r> Row<'r> {
-    pub(crate) fn cell(&self, column: usize) -> &'r str {
-        match &self.origins[column] {
-            Origin::Field(index) => trimmed(self.fields.text(*index)),
-            Origin::Fixed(text) => text,
-        }
-    }
+    pub(crate) origins: Vec<Origin>,
+    pub(crate) layout: Layout,
+    pub(crate) remarks: RemarkFinder,
+    /// The size of the parts in which a request log is read.
+    pub(crate) part_bytes: usize,
 }
 
 /// Reads the headers. Returns the files, and the columns that any of them or their paths have.
 pub(crate) fn open<'a>(
     paths: &'a [PathBuf],
     choices: &'a Choices,
+    part_bytes: usize,
 ) -> Result<(Vec<Source<'a>>, Vec<Column>), Refusal> {
     let mut sources = Vec::new();
     let mut columns = Vec::new();
@@ -137,24 +95,19 @@ pub(crate) fn open<'a>(
             .iter()
             .position(|column| normal_name(&column.name) == normal_name(name))
     };
-    for path in paths {
+    let opened: Vec<_> = (0..paths.len())
+        .into_par_iter()
+        .map(|at| read_header(paths, at, choices))
+        .collect();
+    for (path, opened) in zip(paths, opened) {
         if let Ok(canonical) = path.canonicalize() {
             let is_new = seen.insert(canonical);
             if !is_new {
                 return Err(Refusal::DuplicateFile(path.clone()));
             }
         }
-        let mut header_line = Line {
-            source: sources.len(),
-            file: if paths.len() > 1 {
-                Some(printable(&path.to_string_lossy()).into())
-            } else {
-                None
-            },
-            ..Line::default()
-        };
-        let file = open_file(path, &mut header_line, choices)?;
-        let (_, header) = file.header();
+        let (header_line, layout) = opened?;
+        let header = layout.names();
         if is_data(header, choices) {
             return Err(Refusal::NoHeader(header_line));
         }
@@ -178,10 +131,13 @@ pub(crate) fn open<'a>(
         sources.push(Source {
             path,
             choices,
-            is_comma_separated: file.separator() == b',',
+            is_comma_separated: layout.separator == b',',
+            remarks: RemarkFinder::new(header, &positions, choices),
             header_line,
             positions,
             origins: Vec::new(),
+            layout,
+            part_bytes,
         });
     }
     let chosen_names = choices.names.iter().map(|(_, name)| name);
@@ -224,12 +180,19 @@ pub(crate) fn open<'a>(
     Ok((sources, columns))
 }
 
-/// Opens a file, and moves `line` to its header.
-fn open_file(
-    path: &Path,
-    line: &mut Line,
+/// Finds the header of the file at `source` among all files.
+fn read_header(
+    paths: &[PathBuf],
+    source: usize,
     choices: &Choices,
-) -> Result<CsvFile<impl Read + use<>>, Refusal> {
+) -> Result<(Line, Layout), Refusal> {
+    let path = &paths[source];
+    let line = |number| Line {
+        number,
+        source,
+        file: (paths.len() > 1).then(|| printable(&path.to_string_lossy()).into()),
+        ..Line::default()
+    };
     let unreadable = |error| Refusal::Io(path.to_owned(), error);
     let input = File::open(path).map_err(unreadable)?;
     let mut start = Vec::new();
@@ -251,15 +214,11 @@ fn open_file(
             if choices.decimal == Some(',') {
                 file.keep_commas_in_single_column();
             }
-            let (header_line, _) = file.header();
-            line.number = header_line;
-            Ok(file)
+            let (number, _) = file.header();
+            Ok((line(number), file.into_layout()))
         }
         Err(Failure::Io(error)) => Err(unreadable(error)),
-        Err(Failure::Line(number, cause)) => {
-            line.number = number;
-            Err(Refusal::Line(line.clone(), cause))
-        }
+        Err(Failure::Line(number, cause)) => Err(Refusal::Line(line(number), cause)),
     }
 }
 
@@ -269,7 +228,7 @@ fn is_data(cells: &[String], choices: &Choices) -> bool {
         && !cells.iter().any(|cell| names_metric(cell, choices))
 }
 
-fn names_metric(cell: &str, choices: &Choices) -> bool {
+pub(crate) fn names_metric(cell: &str, choices: &Choices) -> bool {
     choices
         .meaning(cell)
         .is_some_and(Meaning::is_rate_or_latency)
@@ -322,201 +281,12 @@ impl Source<'_> {
         }
     }
 
-    /// Calls `visit` for each row of data.
-    pub(crate) fn for_each_row(
-        &self,
-        skipped: &mut Skipped,
-        visit: impl FnMut(&Row<'_>, &Line) -> Result<(), Refusal>,
-    ) -> Result<(), Refusal> {
-        self.read_rows(Skip::CommentsAndTotals, skipped, visit)
+    /// Opens the file again.
+    pub(crate) fn open(&self) -> Result<File, Refusal> {
+        File::open(self.path).map_err(|error| self.unreadable(error))
     }
 
-    /// Like `for_each_row`, for a caller that keeps all rows, and so can check their totals.
-    pub(crate) fn for_each_row_or_total(
-        &self,
-        skipped: &mut Skipped,
-        visit: impl FnMut(&Row<'_>, &Line) -> Result<(), Refusal>,
-    ) -> Result<(), Refusal> {
-        self.read_rows(Skip::Comments, skipped, visit)
-    }
-
-    /// Like `for_each_row`, for the second pass. It looks for remarks only if the first pass has
-    /// `skipped` some in this file.
-    pub(crate) fn for_each_row_again(
-        &self,
-        skipped: &Skipped,
-        visit: impl FnMut(&Row<'_>, &Line) -> Result<(), Refusal>,
-    ) -> Result<(), Refusal> {
-        let source = self.header_line.source;
-        let skip = if skipped.remarks.iter().any(|line| line.source == source) {
-            Skip::CommentsAndTotals
-        } else {
-            Skip::Nothing
-        };
-        self.read_rows(skip, &mut Skipped::default(), visit)
-    }
-
-    fn read_rows(
-        &self,
-        skip: Skip,
-        skipped: &mut Skipped,
-        mut visit: impl FnMut(&Row<'_>, &Line) -> Result<(), Refusal>,
-    ) -> Result<(), Refusal> {
-        let mut line = self.header_line.clone();
-        let mut file = open_file(self.path, &mut line, self.choices)?;
-        let (_, header) = file.header();
-        let remarks = RemarkFinder::new(self, header);
-        let mut has_rows = false;
-        while let Some((number, row)) = file
-            .next_row()
-            .map_err(|error| Refusal::Io(self.path.to_owned(), error))?
-        {
-            line.number = number;
-            let row = match row {
-                Ok(row) => row,
-                Err(cause) => {
-                    skipped.add_if_cut_off(&line, cause)?;
-                    continue;
-                }
-            };
-            line.lacks_line_break = row.lacks_line_break();
-            let width = row.check_width();
-            let row = Row {
-                fields: row,
-                origins: &self.origins,
-            };
-            // A comment may have been appended since the first pass.
-            let skip = match width {
-                _ if remarks.is_jmeter_request(&row) => Skip::Nothing,
-                Ok(()) => skip,
-                Err(_) => Skip::CommentsAndTotals,
-            };
-            let is_comment = skip != Skip::Nothing && remarks.is_comment(&row, &width);
-            let total_position = match skip {
-                Skip::CommentsAndTotals if !is_comment => remarks.total_position(&row),
-                _ => None,
-            };
-            if let Some(position) = total_position {
-                *skipped.totals_by_column.entry(position).or_default() += 1;
-            }
-            if is_comment || total_position.is_some() {
-                skipped.remarks.push(line.clone());
-                if skipped.remarks.len() > MAX_SKIPPED {
-                    return Err(Refusal::TooManySkipped(MAX_SKIPPED, line));
-                }
-            } else if let Err(cause) = width {
-                skipped.add_if_cut_off(&line, cause)?;
-            } else {
-                visit(&row, &line)?;
-                has_rows = true;
-            }
-        }
-        if has_rows || self.is_only_file() {
-            Ok(())
-        } else {
-            Err(Refusal::EmptyFile(self.path.to_owned()))
-        }
-    }
-}
-
-/// Like `str::trim`, but decodes no characters in the usual case.
-fn trimmed(cell: &str) -> &str {
-    let is_visible = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_graphic);
-    if is_visible(cell.as_bytes().first()) && is_visible(cell.as_bytes().last()) {
-        cell
-    } else {
-        cell.trim()
-    }
-}
-
-impl Skipped {
-    /// Skips a last line that is cut off, and refuses any other bad line.
-    fn add_if_cut_off(&mut self, line: &Line, cause: Cause) -> Result<(), Refusal> {
-        match cause {
-            Cause::HalfWritten => {
-                self.cut_off.push(line.clone());
-                Ok(())
-            }
-            Cause::Fields { found: 2, named: 1 } => Err(Refusal::SplitNumber(line.clone(), cause)),
-            Cause::Fields { .. } => Err(Refusal::Width(line.clone(), cause)),
-            _ => Err(Refusal::Line(line.clone(), cause)),
-        }
-    }
-}
-
-/// Recognizes totals, comments and the repeated header in one file.
-struct RemarkFinder<'s> {
-    source: &'s Source<'s>,
-    header: Vec<String>,
-    is_long_form: bool,
-    /// The positions of the columns in which `sum` is a total, and not a label.
-    total_positions: Vec<usize>,
-    /// The positions of the rates and latencies.
-    metric_positions: Vec<usize>,
-    /// The positions of the trial numbers. A row with such a number is a run.
-    trial_positions: Vec<usize>,
-    /// The positions of JMeter's times. Empty for other files.
-    time_positions: Vec<usize>,
-    /// The position of JMeter's start. A row with a number there is a request.
-    start_position: Option<usize>,
-}
-
-impl<'s> RemarkFinder<'s> {
-    fn new(source: &'s Source<'s>, header: &[String]) -> Self {
-        let choices = source.choices;
-        let positions = |is_wanted: &dyn Fn(&str) -> bool| -> Vec<usize> {
-            let columns = zip(header, &source.positions).filter(|(name, _)| is_wanted(name));
-            columns.map(|(_, position)| *position).collect()
-        };
-        let is_label = |name: &str| {
-            choices.explicit_meaning(name) == Some(Meaning::Label)
-                || choices.without_totals.contains(&normal_name(name))
-        };
-        RemarkFinder {
-            source,
-            header: header.to_vec(),
-            is_long_form: long_form::value_column(header, choices).is_some(),
-            total_positions: positions(&|name| !is_label(name)),
-            metric_positions: positions(&|name| names_metric(name, choices)),
-            trial_positions: positions(&|name| choices.meaning(name) == Some(Meaning::Trial)),
-            time_positions: positions(&|name| choices.is_for_jmeter && jmeter::is_time(name)),
-            start_position: positions(&|name| choices.is_for_jmeter && jmeter::is_start(name))
-                .pop(),
-        }
-    }
-
-    fn is_jmeter_request(&self, row: &Row<'_>) -> bool {
-        self.start_position
-            .is_some_and(|at| begins_number(row.cell(at)))
-    }
-
-    /// `width` says whether the row has as many fields as the header.
-    fn is_comment(&self, row: &Row<'_>, width: &Result<(), Cause>) -> bool {
-        let mut in_file = self.source.positions.iter().map(|at| row.cell(*at));
-        let is_header = in_file.clone().eq(&self.header);
-        let first = in_file.next().unwrap_or_default();
-        // `put,` is a request without a latency.
-        let is_request = self.source.choices.each_row == Some(RowKind::Request)
-            && matches!(width, Ok(()) | Err(Cause::HalfWritten))
-            && !first.starts_with('#');
-        let is_comment = !is_request && !begins_number(first) && in_file.all(str::is_empty);
-        // A row such as `overhead,+3%,-5%` compares other rows.
-        let is_relative = self.metric_positions.len() > 1
-            && self
-                .metric_positions
-                .iter()
-                .all(|at| row.cell(*at).ends_with(['%', 'x', '×']));
-        let has_digit = |at: &usize| row.cell(*at).contains(char::is_numeric);
-        let lacks_times =
-            !self.time_positions.is_empty() && !self.time_positions.iter().any(has_digit);
-        is_header || is_comment || lacks_times || is_relative
-    }
-
-    /// Returns the position of the row's word for a total, unless the row has a trial number.
-    fn total_position(&self, row: &Row<'_>) -> Option<usize> {
-        let mut positions = self.total_positions.iter().copied();
-        let position = positions.find(|at| has_total_word(row.cell(*at), self.is_long_form))?;
-        let is_trial_number = |at: &usize| row.cell(*at).parse::<u64>().is_ok();
-        (!self.trial_positions.iter().any(is_trial_number)).then_some(position)
+    pub(crate) fn unreadable(&self, error: io::Error) -> Refusal {
+        Refusal::Io(self.path.to_owned(), error)
     }
 }

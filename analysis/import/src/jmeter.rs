@@ -7,7 +7,7 @@ use crate::choices::{Choices, RowKind};
 use crate::column::{Basis, Column};
 use crate::files::Source;
 use crate::names::{Meaning, Unit};
-use crate::survey::ValueCounts;
+use crate::value_counts::ValueCounts;
 use crate::{MAX_CONFIGURATIONS, MAX_TRIALS};
 
 /// The response time. JMeter's `Latency` is only the time to the first byte.

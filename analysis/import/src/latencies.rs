@@ -26,7 +26,7 @@ pub struct Latencies {
 impl Latencies {
     /// No value may have a negative sign, so that the bits are ordered like the numbers.
     pub(crate) fn new(mut values_ms: Vec<f64>, failed: usize) -> Latencies {
-        values_ms.sort_unstable_by_key(|value| value.to_bits());
+        sort(&mut values_ms, rayon::current_num_threads());
         Latencies {
             sorted_ms: values_ms,
             failed,
@@ -54,6 +54,18 @@ impl Latencies {
         }
         steps
     }
+}
+
+/// Sorts in this many parts at once. Rayon's own sort is slower than the standard library's.
+fn sort(values: &mut [f64], parts: usize) {
+    /// Fewer values take less time than handing them to another thread.
+    const MIN_SHARED: usize = 100_000;
+    if parts < 2 || values.len() < MIN_SHARED {
+        return values.sort_unstable_by_key(|value| value.to_bits());
+    }
+    let (low, _, high) =
+        values.select_nth_unstable_by_key(values.len() / 2, |value| value.to_bits());
+    rayon::join(|| sort(low, parts / 2), || sort(high, parts / 2));
 }
 
 /// Returns one of the [`PERCENTILES`], or else the mean, of all parts together.

@@ -6,8 +6,12 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `files.rs`, `paths.rs`, `path_fields.rs`, `run_names.rs` | the rows of the files, and the labels in their paths |
-//! | `survey.rs`, `request_labels.rs`, `requests.rs`, `latencies.rs` | request logs, step by step |
+//! | `files.rs`, `paths.rs`, `path_fields.rs`, `run_names.rs` | the headers of the files, and the labels in their paths |
+//! | `rows.rs`, `remarks.rs` | the rows of the files, and the lines that are none |
+//! | `requests.rs` | a request log, in two passes |
+//! | `passes.rs` | one pass on several threads |
+//! | `survey.rs`, `value_counts.rs`, `request_labels.rs` | the first pass, and the labels that it finds |
+//! | `grouping.rs`, `latencies.rs` | the second pass, and the latencies that it keeps |
 //! | `outcome_cells.rs`, `outcome_columns.rs`, `failures.rs`, `outcome_labels.rs` | which requests failed, step by step |
 //! | `status_conflicts.rs` | successes with the HTTP status of an error |
 //! | `jmeter.rs`, `k6.rs` | the fixed meanings of the columns of JMeter and k6 |
@@ -40,6 +44,7 @@ mod failures;
 mod files;
 mod flaws;
 mod gaps;
+mod grouping;
 mod jmeter;
 mod k6;
 mod labels;
@@ -53,11 +58,14 @@ mod names;
 mod outcome_cells;
 mod outcome_columns;
 mod outcome_labels;
+mod passes;
 mod path_fields;
 mod paths;
 mod pooling;
+mod remarks;
 mod request_labels;
 mod requests;
+mod rows;
 mod run_errors;
 mod run_names;
 mod span;
@@ -70,6 +78,7 @@ mod throughput;
 mod timeline;
 mod totals;
 mod trials;
+mod value_counts;
 
 use std::iter::zip;
 use std::path::PathBuf;
@@ -84,8 +93,8 @@ use column::{groups, groups_by, having};
 use error::Refusal;
 pub use error::TableError;
 pub use failures::{Failures, RowCounts};
+pub use files::Line;
 use files::Source;
-pub use files::{Line, Skipped};
 pub use flaws::Flaw;
 pub use gaps::MIN_REQUESTS;
 pub use labels::{LATENCIES_APART, RATES_APART};
@@ -97,6 +106,7 @@ pub use names::{Meaning, Unit};
 use paths::answers_to;
 pub use pooling::{HiddenTail, Pooled};
 pub use requests::Requests;
+pub use rows::Skipped;
 pub use run_errors::RunErrors;
 pub use status_conflicts::{ConflictCounts, StatusConflict};
 pub use throughput::{Obstacle, Throughput, Uncertainty};
@@ -134,18 +144,26 @@ impl RunTable {
     /// # Errors
     /// A column or a cell is ambiguous, or the rows are not runs.
     pub fn read(paths: &[PathBuf], choices: &Choices) -> Result<RunTable, TableError> {
-        let (sources, columns) = files::open(paths, choices)?;
+        RunTable::read_in_parts(paths, choices, passes::PART_BYTES)
+    }
+
+    fn read_in_parts(
+        paths: &[PathBuf],
+        choices: &Choices,
+        part_bytes: usize,
+    ) -> Result<RunTable, TableError> {
+        let (sources, columns) = files::open(paths, choices, part_bytes)?;
         let is_jmeter_log = jmeter::is_log(&sources, &columns, choices);
         Ok(match choices.each_row {
             None | Some(RowKind::Request) if is_jmeter_log => {
                 let choices = jmeter::with_defaults(choices, &columns);
-                let (sources, columns) = files::open(paths, &choices)?;
+                let (sources, columns) = files::open(paths, &choices, part_bytes)?;
                 requests::read(&sources, &columns, &choices)?
             }
             Some(RowKind::Request) => {
                 let log = requests::read(&sources, &columns, choices)?;
                 match with_kinds_named_like_totals(choices, &log) {
-                    Some(changed) => RunTable::read(paths, &changed)?,
+                    Some(changed) => RunTable::read_in_parts(paths, &changed, part_bytes)?,
                     None => log,
                 }
             }

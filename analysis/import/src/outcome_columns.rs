@@ -15,7 +15,7 @@ use crate::names::{Meaning, is_missing, without_verb};
 use crate::outcome_cells::{
     Notation, OUTCOME_NAMES, Outcome, has_http_statuses, is_done, is_status_code, means_no_error,
 };
-use crate::survey::ValueCounts;
+use crate::value_counts::ValueCounts;
 use crate::{MAX_TRIALS, jmeter, k6, long_form};
 
 /// A column with the outcome of each request.

@@ -10,7 +10,7 @@ use telegraft_formats::csv_reader::normal_name;
 use crate::column::{Basis, Column, groups};
 use crate::failures::RowCounts;
 use crate::outcome_cells::{Notation, Outcome, is_success_word, means_no_error};
-use crate::survey::ValueCounts;
+use crate::value_counts::ValueCounts;
 
 /// Gives these labels [`Basis::Outcome`]. The columns have a row for each of `rows`.
 pub(crate) fn mark(columns: &mut [Column], tallies: &[ValueCounts], rows: &[RowCounts]) {

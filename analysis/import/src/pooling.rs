@@ -9,8 +9,8 @@ use crate::flaws::Flaw;
 use crate::latencies::{self, Latencies};
 use crate::names::Meaning;
 use crate::outcome_cells::is_truth_value;
-use crate::survey::ValueCounts;
 use crate::trials::UnclearColumns;
+use crate::value_counts::ValueCounts;
 
 /// A split hides the tail if a pooled percentile exceeds that of every part by this factor.
 const HIDDEN_TAIL_FACTOR: f64 = 1.1;

@@ -12,7 +12,7 @@ use crate::outcome_cells::{
     Notation, OUTCOME_NAMES, Outcome, is_no_error_code, is_status_code, means_no_error,
 };
 use crate::outcome_columns::OutcomeColumn;
-use crate::survey::ValueCounts;
+use crate::value_counts::ValueCounts;
 use crate::{MAX_CONFIGURATIONS, MAX_TRIALS, jmeter, labels};
 
 /// Finds the labels. Each column holds only its distinct values, from the first pass. Returns the

@@ -7,9 +7,10 @@ use crate::choices::Choices;
 use crate::column::Column;
 use crate::error::Refusal;
 use crate::files::Source;
+use crate::grouping::MAX_LATENCIES;
 use crate::k6;
 use crate::names::list_contains;
-use crate::requests::MAX_LATENCIES;
+use crate::rows::Skipped;
 use crate::span::SECOND_NS;
 use crate::survey::Survey;
 
@@ -105,7 +106,8 @@ impl Sessions {
         let mut handshakes_by_metric = K6_CONNECTION_STARTS.map(|_| Vec::new());
         let mut stamps_ns = Vec::new();
         let mut implied_starts_ns = Vec::new();
-        source.for_each_row_again(&survey.cells.skipped, |row, _| {
+        let skip = survey.cells.skipped.skip_again(source);
+        source.for_each_row(skip, &mut Skipped::default(), |row, _| {
             let metric = row.cell(layout.metric);
             let times = match K6_CONNECTION_STARTS.iter().position(|name| *name == metric) {
                 Some(nth) => &mut handshakes_by_metric[nth],

@@ -1,6 +1,5 @@
 //! The first pass over a request log. It finds the values of each column, and the decimal marks.
 
-use std::collections::HashMap;
 use std::iter::zip;
 
 use telegraft_formats::workload::trace::start_times::StartTimes;
@@ -8,41 +7,55 @@ use telegraft_formats::workload::trace::start_times::StartTimes;
 use crate::cells::{Cells, MAX_MIB, begins_number, is_number, is_time};
 use crate::choices::Choices;
 use crate::column::{Column, positions};
-use crate::decimal::MarkEvidence;
+use crate::decimal::{MarkEvidence, MarkSamples};
 use crate::error::Refusal;
-use crate::files::{Line, Row, Skipped, Source};
+use crate::files::{Line, Source};
 use crate::metric_rows::SelectedMetric;
 use crate::named_settings::TrialFilter;
 use crate::names::Meaning;
+use crate::passes::{self, Collector};
+use crate::rows::{Row, Skip};
+use crate::value_counts::{ValueBatch, ValueCounts};
 use crate::{MAX_CONFIGURATIONS, MAX_TRIALS, jmeter};
-
-/// Up to this many values, a linear search is faster than hashing.
-const MAX_LINEAR_SEARCH: usize = 8;
 
 pub(crate) struct Survey {
     /// Each column has its distinct values.
     pub(crate) cells: Cells,
     pub(crate) tallies: Vec<ValueCounts>,
     pub(crate) files: Vec<SurveyedFile>,
-    /// The metric whose rows are requests; `None` if all rows are.
-    pub(crate) metric: Option<SelectedMetric>,
-    pub(crate) trial_filters: Vec<TrialFilter>,
+    pub(crate) selection: Selection,
     /// Last lines that end with a latency and without a line break.
     pub(crate) unterminated: Vec<Line>,
 }
 
-/// The distribution of a column's values. Counting stops when they are too many for a label.
-#[derive(Clone, Default)]
-pub(crate) struct ValueCounts {
-    positions: HashMap<String, usize>,
-    /// The number of rows with each of the column's texts.
-    pub(crate) counts: Vec<usize>,
-    /// The position of the previous row's value.
-    previous: Option<usize>,
-    /// The number of blocks of equal values.
-    pub(crate) blocks: usize,
+/// The rows that are requests of the table.
+pub(crate) struct Selection {
+    /// The metric whose rows are requests; `None` if all rows are.
+    pub(crate) metric: Option<SelectedMetric>,
+    trial_filters: Vec<TrialFilter>,
 }
 
+/// Collects the rows of the first pass.
+struct Surveyor<'s> {
+    selection: &'s Selection,
+    latency_positions: &'s [usize],
+    /// The [`max_values`] of each column.
+    limits: Vec<usize>,
+    /// The position of each file's last column.
+    last_positions: Vec<Option<usize>>,
+}
+
+struct Batch {
+    /// The columns whose values are still counted.
+    columns: Vec<ValueBatch>,
+    /// One for each latency column.
+    marks: Vec<MarkSamples>,
+    last_line: u64,
+    /// The line that ends the file without a line break, and its last cell. It is the only row of its batch.
+    unterminated: Option<(Line, String)>,
+}
+
+#[derive(Clone)]
 pub(crate) struct SurveyedFile {
     /// The line of the last request. A client may append more during the second pass.
     pub(crate) last_line: u64,
@@ -68,75 +81,133 @@ impl Survey {
                     .explicit_meaning(&columns[filter.position].name)
                     .is_some()
         });
-        let mut survey = Survey {
-            cells: Cells::new(sources, columns.to_vec()),
-            tallies: vec![ValueCounts::default(); columns.len()],
-            files: Vec::new(),
+        let selection = Selection {
             metric,
             trial_filters,
-            unterminated: Vec::new(),
         };
-        let limits: Vec<usize> = (0..columns.len())
-            .map(|at| max_values(at, &columns[at], sources, choices))
-            .collect();
-        let mut skipped = Skipped::default();
+        let surveyor = Surveyor {
+            selection: &selection,
+            latency_positions: &latencies,
+            limits: (0..columns.len())
+                .map(|at| max_values(at, &columns[at], sources, choices))
+                .collect(),
+            last_positions: sources
+                .iter()
+                .map(|source| source.positions.last().copied())
+                .collect(),
+        };
+        let mut cells = Cells::new(sources, columns.to_vec());
+        let mut tallies = vec![ValueCounts::default(); columns.len()];
+        let empty_file = SurveyedFile {
+            last_line: 0,
+            evidence: vec![MarkEvidence::default(); columns.len()],
+        };
+        let mut files = vec![empty_file; sources.len()];
+        let mut cut_off = Vec::new();
+        let mut unterminated = Vec::new();
         let mut bytes = 0;
-        for source in sources {
-            let mut file = SurveyedFile {
-                last_line: 0,
-                evidence: vec![MarkEvidence::default(); columns.len()],
-            };
-            let mut cut_off = None;
-            source.for_each_row(&mut skipped, |row, line| {
-                if !survey.is_selected(row) {
-                    return Ok(());
+        cells.skipped = passes::read(sources, &surveyor, |batch, source, _| {
+            if let Some((line, cell)) = batch.unterminated.take()
+                && let Some(&at) = source.positions.last()
+            {
+                let is_latency = latencies.contains(&at);
+                let column = &cells.columns[at];
+                let is_cut_off = match choices.meaning(&column.name) {
+                    Some(Meaning::Time) => is_cut_off_time(&cell, &column.texts),
+                    _ => is_cut_off(&cell, &column.texts, is_latency),
+                };
+                if is_cut_off {
+                    cut_off.push(line);
+                    batch.clear();
+                } else if is_latency && is_number(&cell) {
+                    unterminated.push(line);
                 }
-                if line.lacks_line_break
-                    && let Some(&at) = source.positions.last()
-                {
-                    let is_latency = latencies.contains(&at);
-                    let column = &survey.cells.columns[at];
-                    let is_cut_off = match choices.meaning(&column.name) {
-                        Some(Meaning::Time) => is_cut_off_time(row.cell(at), &column.texts),
-                        _ => is_cut_off(row.cell(at), &column.texts, is_latency),
-                    };
-                    if is_cut_off {
-                        cut_off = Some(line.clone());
-                        return Ok(());
-                    } else if is_latency && is_number(row.cell(at)) {
-                        survey.unterminated.push(line.clone());
-                    }
-                }
-                file.last_line = line.number;
-                for &at in &latencies {
-                    file.evidence[at].add(row.cell(at));
-                }
-                for (at, (tally, limit)) in zip(&mut survey.tallies, &limits).enumerate() {
-                    if tally.counts.len() <= *limit {
-                        bytes += tally.add(row.cell(at), &mut survey.cells.columns[at], line);
-                    }
-                }
-                if bytes > MAX_MIB << 20 {
-                    return Err(Refusal::TooWide(MAX_MIB, "MiB of text"));
-                }
-                Ok(())
-            })?;
-            if let Some(line) = cut_off {
-                skipped.cut_off.push(line);
             }
-            survey.files.push(file);
+            let file = &mut files[source.header_line.source];
+            file.last_line = file.last_line.max(batch.last_line);
+            for (at, samples) in zip(&latencies, &batch.marks) {
+                file.evidence[*at].add_samples(samples);
+            }
+            batch.columns.retain_mut(|values| {
+                let tally = &mut tallies[values.position];
+                bytes += tally.merge(values, &mut cells.columns[values.position]);
+                values.is_needed(tally)
+            });
+            batch.clear();
+            if bytes > MAX_MIB << 20 {
+                return Err(Refusal::TooWide(MAX_MIB, "MiB of text"));
+            }
+            Ok(())
+        })?;
+        cells.skipped.cut_off.extend(cut_off);
+        cells.skipped.cut_off.sort_by_key(|line| line.source);
+        for filter in &selection.trial_filters {
+            filter.check(&cells.columns[filter.position])?;
         }
-        for filter in &survey.trial_filters {
-            filter.check(&survey.cells.columns[filter.position])?;
-        }
-        if survey.files.iter().all(|file| file.last_line == 0) {
+        if files.iter().all(|file| file.last_line == 0) {
             return Err(Refusal::NoRows);
         }
-        survey.cells.skipped = skipped;
-        Ok(survey)
+        Ok(Survey {
+            cells,
+            tallies,
+            files,
+            selection,
+            unterminated,
+        })
+    }
+}
+
+impl Collector for Surveyor<'_> {
+    type Batch = Batch;
+
+    fn new_batch(&self) -> Batch {
+        let limits = self.limits.iter().enumerate();
+        Batch {
+            columns: limits
+                .map(|(at, limit)| ValueBatch::new(at, *limit))
+                .collect(),
+            marks: vec![MarkSamples::default(); self.latency_positions.len()],
+            last_line: 0,
+            unterminated: None,
+        }
     }
 
-    pub(crate) fn is_selected(&self, row: &Row<'_>) -> bool {
+    fn skip(&self, _: &Source<'_>) -> Skip {
+        Skip::CommentsAndTotals
+    }
+
+    #[inline]
+    fn add(&self, batch: &mut Batch, row: &Row<'_>, line: &Line) -> Result<(), Refusal> {
+        if !self.selection.has(row) {
+            return Ok(());
+        }
+        if line.lacks_line_break
+            && let Some(at) = self.last_positions[line.source]
+        {
+            batch.unterminated = Some((line.clone(), row.cell(at).to_owned()));
+        }
+        batch.last_line = line.number;
+        for (at, samples) in zip(self.latency_positions, &mut batch.marks) {
+            samples.add(row.cell(*at));
+        }
+        for values in &mut batch.columns {
+            values.add(row.cell(values.position), line);
+        }
+        Ok(())
+    }
+}
+
+impl Batch {
+    fn clear(&mut self) {
+        self.columns.iter_mut().for_each(ValueBatch::clear);
+        self.marks.fill(MarkSamples::default());
+        self.last_line = 0;
+    }
+}
+
+impl Selection {
+    #[inline]
+    pub(crate) fn has(&self, row: &Row<'_>) -> bool {
         let mut filters = self.trial_filters.iter();
         filters.all(|filter| filter.matches(row.cell(filter.position)))
             && (self.metric.as_ref()).is_none_or(|metric| row.cell(metric.position) == metric.name)
@@ -180,58 +251,4 @@ fn is_cut_off_time(cell: &str, earlier: &[String]) -> bool {
         .first()
         .is_some_and(|first| times.read(first).is_ok())
         && times.read(cell).is_err()
-}
-
-impl ValueCounts {
-    /// Whether an experimenter seems to have arranged the values, rather than chance.
-    pub(crate) fn looks_planned(&self) -> bool {
-        self.is_balanced() || self.has_long_blocks()
-    }
-
-    /// Like `looks_planned`, but false if a value returns after a long block, as after an outage.
-    pub(crate) fn is_clearly_planned(&self) -> bool {
-        self.is_balanced() || self.has_long_blocks() && self.blocks == self.counts.len()
-    }
-
-    /// Whether all values are equally frequent, within 2 %: a client may stop within a round.
-    pub(crate) fn is_balanced(&self) -> bool {
-        100 * self.rarest() * self.counts.len() >= 98 * self.counts.iter().sum::<usize>()
-    }
-
-    /// Whether even the rarest value comes in long blocks.
-    pub(crate) fn has_long_blocks(&self) -> bool {
-        self.rarest() * self.counts.len() > MAX_TRIALS * self.blocks
-    }
-
-    /// Whether every value has many rows, and the blocks are long on average.
-    pub(crate) fn is_in_blocks(&self) -> bool {
-        self.rarest() > MAX_TRIALS && self.counts.iter().sum::<usize>() > MAX_TRIALS * self.blocks
-    }
-
-    /// Returns the number of rows with the rarest value.
-    pub(crate) fn rarest(&self) -> usize {
-        self.counts.iter().copied().min().unwrap_or(0)
-    }
-
-    /// Counts a cell, and adds a new value to the column. Returns the number of bytes added.
-    fn add(&mut self, text: &str, column: &mut Column, line: &Line) -> usize {
-        let known = if self.previous.is_some_and(|at| column.texts[at] == text) {
-            self.previous
-        } else if column.texts.len() <= MAX_LINEAR_SEARCH {
-            column.texts.iter().position(|known| known == text)
-        } else {
-            self.positions.get(text).copied()
-        };
-        let position = known.unwrap_or(self.counts.len());
-        self.blocks += usize::from(self.previous != Some(position));
-        self.previous = Some(position);
-        if known.is_some() {
-            self.counts[position] += 1;
-            return 0;
-        }
-        self.positions.insert(text.to_owned(), position);
-        self.counts.push(1);
-        column.push(text, line);
-        text.len()
-    }
 }

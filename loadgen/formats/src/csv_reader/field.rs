@@ -17,11 +17,13 @@ pub(super) struct Fields<'de> {
 
 impl<'de> Fields<'de> {
     /// Returns the field at a position in the file.
+    #[inline]
     pub(super) fn text(self, index: usize) -> &'de str {
         let text = self.record.field(index);
-        match text.strip_prefix(' ') {
-            Some(rest) if index > 0 && self.header.has_space_after_separator => rest,
-            _ => text,
+        if self.header.has_space_after_separator && index > 0 {
+            text.trim_prefix(' ')
+        } else {
+            text
         }
     }
 }

@@ -119,7 +119,7 @@ pub(super) fn count_known_names(names: &[String], known: &[&str]) -> usize {
 
 /// Splits the first lines of a file at a separator.
 fn candidates(sample: &[u8], separator: u8) -> Vec<Header> {
-    let mut records = Records::new(sample, separator);
+    let mut records = Records::new(sample, separator, 1);
     let mut found = Vec::new();
     // Reading from memory does not fail.
     while let Ok(Some((line, _))) = records.next()
@@ -158,7 +158,7 @@ struct DecimalMarkEvidence {
 ///
 /// Columns of text are ignored, because somebody may have sent the message `1,5`.
 fn decimal_mark(sample: &[u8], header: &Header) -> DecimalMark {
-    let mut records = Records::new(sample, header.separator);
+    let mut records = Records::new(sample, header.separator, 1);
     let mut columns = vec![DecimalMarkEvidence::default(); header.width];
     while let Ok(Some((line, _))) = records.next() {
         if line <= header.line {

@@ -8,8 +8,8 @@
 //! | file | subject |
 //! |---|---|
 //! | `head.rs` | the line with the column names |
-//! | `records.rs` | splitting the text into records |
-//! | `quotes.rs` | the quotation marks of a record |
+//! | `window.rs`, `records.rs`, `split.rs` | bytes as text, the text as records, and a record as fields |
+//! | `parts.rs` | a file as parts for several threads |
 //! | `field.rs` | deserializing a record into a struct |
 //! | `number.rs` | numbers |
 //! | `error.rs` | errors |
@@ -18,10 +18,13 @@ mod error;
 mod field;
 mod head;
 pub mod number;
-mod quotes;
+mod parts;
 mod records;
+mod split;
+mod window;
 
 use std::io::{self, Read};
+use std::sync::Arc;
 
 pub(crate) use error::CsvError;
 pub use error::{Cause, truncated};
@@ -29,10 +32,10 @@ use field::Fields;
 pub use field::is_formula_error;
 use head::Header;
 pub use head::{HeaderScore, Scorer, normal_name};
+pub use parts::{Layout, Part, Parts};
 use records::Records;
 use serde::Deserialize;
-
-use crate::encoding::decoder;
+use telegraft_history::decoder;
 
 /// Bytes at the start of a file that are searched for the column names and the decimal mark.
 const SAMPLE_BYTES: u64 = 64 * 1024;
@@ -55,7 +58,7 @@ impl From<io::Error> for Failure {
 /// A CSV file, read row by row in bounded memory.
 pub struct CsvFile<R> {
     records: Records<R>,
-    header: Header,
+    header: Arc<Header>,
 }
 
 /// Opens a CSV file. `columns` names the columns in the order of the row type's fields. The file
@@ -69,7 +72,8 @@ pub(crate) fn open<R: Read>(
     optional: &[&str],
 ) -> Result<CsvFile<impl Read + use<R>>, Failure> {
     let mut file = open_any(input, columns)?;
-    let located = file.header.locate_columns(columns, optional);
+    let header = Arc::get_mut(&mut file.header).expect("the file has no layout yet");
+    let located = header.locate_columns(columns, optional);
     located.map_err(|cause| Failure::Line(file.header.line, cause))?;
     Ok(file)
 }
@@ -102,11 +106,12 @@ pub fn open_by<R: Read>(
     input.by_ref().take(SAMPLE_BYTES).read_to_end(&mut sample)?;
     let header = Header::find(&sample, score)?;
     let text = io::Cursor::new(sample).chain(input);
-    let mut records = Records::new(text, header.separator);
+    let mut records = Records::new(text, header.separator, 1);
     // Skip the line with the column names, and everything before it.
     while let Some((line, _)) = records.next()?
         && line < header.line
     {}
+    let header = Arc::new(header);
     Ok(CsvFile { records, header })
 }
 
@@ -124,7 +129,7 @@ impl<R: Read> CsvFile<R> {
     /// Reads `10,29` as one field if the header has only one, and so shows no separator.
     pub fn keep_commas_in_single_column(&mut self) {
         if self.header.width == 1 {
-            self.records.set_separator(b';');
+            self.records.separator = b';';
         }
     }
 
@@ -133,6 +138,7 @@ impl<R: Read> CsvFile<R> {
     ///
     /// # Errors
     /// The file cannot be read.
+    #[inline]
     pub fn next_row(&mut self) -> io::Result<Option<(u64, Result<RawRow<'_>, Cause>)>> {
         while let Some((line, read)) = self.records.next()? {
             if let Err(cause) = read {
@@ -140,7 +146,7 @@ impl<R: Read> CsvFile<R> {
             }
             if !self.records.record().is_blank_from(0) {
                 let record = self.records.record();
-                let header = &self.header;
+                let header = &*self.header;
                 return Ok(Some((line, Ok(RawRow(Fields { record, header })))));
             }
         }
@@ -169,6 +175,7 @@ impl<'r> RawRow<'r> {
 
     /// Checks the number of fields. A row may lack the unnamed columns at its end, and may have
     /// more blank fields than the header.
+    #[inline]
     pub fn check_width(&self) -> Result<(), Cause> {
         let Fields { record, header } = self.0;
         let found = record.len();
@@ -183,6 +190,7 @@ impl<'r> RawRow<'r> {
     }
 
     /// Whether the file ends with this row, without a line break.
+    #[inline]
     pub fn lacks_line_break(&self) -> bool {
         !self.0.record.has_line_break
     }
@@ -198,6 +206,7 @@ impl<'r> RawRow<'r> {
     }
 
     /// Returns the field at a position in the file.
+    #[inline]
     pub fn text(&self, index: usize) -> &'r str {
         self.0.text(index)
     }

@@ -96,8 +96,35 @@ fn normalized(text: &str, decimal: DecimalMark) -> Result<Cow<'_, str>, Cause> {
     Ok(Cow::Owned(format!("{whole}.{fraction}")))
 }
 
+/// Returns the value of a short text that has only digits and perhaps the decimal mark, as nearly
+/// all cells of a log do.
+fn plain(text: &str, decimal: DecimalMark) -> Option<f64> {
+    /// An `f64` holds these exactly, and any whole number with this many digits. So their quotient is rounded correctly.
+    const POWERS_OF_TEN: [f64; 16] = [
+        1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15,
+    ];
+    if text.is_empty() || text.len() >= POWERS_OF_TEN.len() {
+        return None;
+    }
+    let mut digits = 0_i64;
+    let mut decimals = None;
+    for (at, byte) in text.bytes().enumerate() {
+        if byte.is_ascii_digit() {
+            digits = 10 * digits + i64::from(byte - b'0');
+        } else if decimal == Some(char::from(byte)) && decimals.is_none() && at > 0 {
+            decimals = Some(text.len() - at - 1);
+        } else {
+            return None;
+        }
+    }
+    Some(digits as f64 / POWERS_OF_TEN[decimals.unwrap_or(0)])
+}
+
 /// Parses a number that may have a fraction.
 pub fn real(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
+    if let Some(number) = plain(text, decimal) {
+        return Ok(number);
+    }
     if decimal == Some('.')
         && let Ok(number) = text.parse()
     {

@@ -1,49 +1,30 @@
-//! Splits a CSV text into records, one at a time and in bounded memory.
+//! Reads the records of a CSV text, one at a time and in bounded memory.
 
 use std::io::{self, Read};
-
-use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
+use std::ops::Range;
 
 use super::error::Cause;
-use super::quotes::{check_quotes, remove_paddings};
+use super::split::Split;
+use super::window::Window;
 use crate::encoding::line_breaks;
 
 /// The longest record in bytes. A message of 64 KiB fits, even if it consists of doubled quotation
 /// marks.
 pub(super) const MAX_RECORD_BYTES: usize = 1 << 20;
 
-/// The most fields of a record: the number of columns in a spreadsheet.
-const MAX_FIELDS: usize = 16_384;
-
-/// The number of bytes that are read at once.
-const READ_BYTES: u64 = 256 * 1024;
-
-/// The bytes that are searched for separators at once: one for each bit of a `u64`.
-const BLOCK_BYTES: usize = 64;
-
 /// Reads records whose lines end with `\n`, `\r\n` or `\r`. Blank lines are skipped.
 pub(super) struct Records<R> {
-    input: R,
-    separator: u8,
-    parser: Reader,
-    /// The part of the input that is in memory.
-    text: Vec<u8>,
-    /// The start of the next record in `text`.
+    window: Window<R>,
+    pub(super) separator: u8,
+    /// The start of the next record in the window.
     next: usize,
-    /// Whether all input was read.
-    at_end: bool,
-    /// The number of the line at `next`, from 1.
+    /// The number of the line at `next`.
     line: u64,
-    /// The current record's fields without separators and quotation marks.
-    fields: Vec<u8>,
-    /// The current record's fields as UTF-8 text, once the record is checked.
-    decoded: String,
-    /// The end of each field in `fields`, and later in `decoded`.
-    ends: Vec<usize>,
-    /// The bytes between two fields in `decoded`: 1 if it still has the separators, else 0.
-    separator_bytes: usize,
-    /// The number of fields.
-    field_count: usize,
+    /// The current record in the window.
+    current: Range<usize>,
+    split: Split,
+    /// The fields of the current record with single quotation marks, if it has doubled ones.
+    unescaped: String,
     /// Whether a line break ends the current record.
     has_line_break: bool,
 }
@@ -51,213 +32,151 @@ pub(super) struct Records<R> {
 /// The fields of a record.
 #[derive(Clone, Copy)]
 pub(super) struct Record<'r> {
-    /// All fields, with `separator_bytes` between them.
+    /// All fields, perhaps with separators and quotation marks between them.
     pub(super) text: &'r str,
-    ends: &'r [usize],
-    separator_bytes: usize,
+    fields: &'r [Range<usize>],
     /// Whether the record ends with a line break.
     pub(super) has_line_break: bool,
 }
 
 impl<R: Read> Records<R> {
-    pub(super) fn new(input: R, separator: u8) -> Self {
+    /// The `input` begins with the line of this number. A file begins with line 1.
+    pub(super) fn new(input: R, separator: u8, line: u64) -> Self {
         Records {
-            input,
+            window: Window::new(input),
             separator,
-            parser: ReaderBuilder::new().delimiter(separator).build(),
-            text: Vec::new(),
             next: 0,
-            at_end: false,
-            line: 1,
-            fields: Vec::new(),
-            decoded: String::new(),
-            ends: vec![0; MAX_FIELDS],
-            separator_bytes: 0,
-            field_count: 0,
+            line,
+            current: 0..0,
+            split: Split::default(),
+            unescaped: String::new(),
             has_line_break: false,
         }
     }
 
-    /// Changes the separator from the next record on.
-    pub(super) fn set_separator(&mut self, separator: u8) {
-        self.separator = separator;
-        self.parser = ReaderBuilder::new().delimiter(separator).build();
+    /// Returns the bytes of the input before the next record, and the number of its line.
+    pub(super) fn position(&self) -> (u64, u64) {
+        (self.window.offset + self.next as u64, self.line)
     }
 
     /// Reads the next record and returns the number of its first line; none at the end. After a
     /// record whose end is unknown, reading continues with the line after its first line.
+    #[inline]
     pub(super) fn next(&mut self) -> io::Result<Option<(u64, Result<(), Cause>)>> {
-        while let Some(b'\n' | b'\r') = self.peek(0)? {
+        // The decoder has removed one byte-order mark. Some programs write a second.
+        if self.line == 1 && self.peek()?.is_some() && self.window.text.starts_with('\u{feff}') {
+            self.next = self.next.max('\u{feff}'.len_utf8());
+        }
+        while let Some(b'\n' | b'\r') = self.peek()? {
             self.skip_line()?;
         }
-        if self.peek(0)?.is_none() {
+        if self.peek()?.is_none() {
             return Ok(None);
         }
         let line = self.line;
-        // The first line needs the parser, which strips a repeated byte-order mark.
-        if line > 1
-            && let Some(bytes) = self.split_plain_line()
-        {
-            self.next += bytes;
-            self.skip_line()?;
-            return Ok(Some((line, Ok(()))));
+        let read = match self.split()? {
+            Ok(bytes) => self.take(bytes),
+            Err(cause) => {
+                self.skip_line()?;
+                Err(cause)
+            }
+        };
+        if read.is_err() {
+            self.current = 0..0;
+            self.split = Split::default();
         }
-        let bytes = self.parse()?;
-        if let Err(cause) = self.check(bytes) {
-            self.field_count = 0;
-            self.parser.reset();
-            self.skip_line()?;
-            return Ok(Some((line, Err(cause))));
-        }
-        let decoded = self.decode(bytes);
-        self.skip_record(bytes)?;
-        Ok(Some((line, decoded)))
+        Ok(Some((line, read)))
     }
 
     /// Returns the record that was read last. A bad one has no fields.
+    #[inline]
     pub(super) fn record(&self) -> Record<'_> {
         Record {
-            text: &self.decoded,
-            ends: &self.ends[..self.field_count],
-            separator_bytes: self.separator_bytes,
+            text: if self.split.has_doubled_quotes {
+                &self.unescaped
+            } else {
+                &self.window.text[self.current.clone()]
+            },
+            fields: &self.split.fields,
             has_line_break: self.has_line_break,
         }
     }
 
-    /// Reads the line at `next` without the parser, which takes much longer. Returns the line's
-    /// length, if the line is in memory, within the limits, in UTF-8 and free of quotation marks.
-    fn split_plain_line(&mut self) -> Option<usize> {
-        let rest = &self.text[self.next..];
-        let rest = &rest[..rest.len().min(MAX_RECORD_BYTES)];
-        let end = memchr::memchr3(b'\n', b'\r', b'"', rest).filter(|end| rest[*end] != b'"')?;
-        let line = str::from_utf8(&rest[..end]).ok()?;
-        let ends = &mut self.ends[..MAX_FIELDS - 1];
-        let mut count = 0;
-        for (nth, block) in line.as_bytes().chunks(BLOCK_BYTES).enumerate() {
-            let mut separators = find_in_block(block, self.separator);
-            while separators != 0 {
-                *ends.get_mut(count)? = nth * BLOCK_BYTES + separators.trailing_zeros() as usize;
-                count += 1;
-                separators &= separators - 1;
+    /// Splits the record at `next`, and returns its length without the line break. The window then
+    /// has the whole line break.
+    #[inline]
+    fn split(&mut self) -> io::Result<Result<usize, Cause>> {
+        loop {
+            let rest = &self.window.text.as_bytes()[self.next..];
+            let rest = &rest[..rest.len().min(MAX_RECORD_BYTES + 1)];
+            let (end, split) = self.split.read(rest, self.separator);
+            if end + 1 >= rest.len() && rest.len() <= MAX_RECORD_BYTES && !self.window.at_end {
+                self.refill()?;
+                continue;
             }
-        }
-        *ends.get_mut(count)? = end;
-        line.clone_into(&mut self.decoded);
-        self.field_count = count + 1;
-        self.separator_bytes = 1;
-        self.has_line_break = true;
-        Some(end)
-    }
-
-    /// Makes text of the fields of the record at `next`, which is `bytes` long.
-    fn decode(&mut self, bytes: usize) -> Result<(), Cause> {
-        // Validate the source: without separators, the bytes of two fields could form a character.
-        if let Err(error) = str::from_utf8(&self.text[self.next..self.next + bytes]) {
-            self.field_count = 0;
-            return Err(match error.error_len() {
-                Some(_) => Cause::NotUtf8,
-                // The file ends within a character.
-                None => Cause::HalfWritten,
+            return Ok(match split {
+                Err(Cause::OpenQuote) if self.split.spans_lines => Err(Cause::OpenQuote),
+                _ if end >= MAX_RECORD_BYTES => Err(Cause::TooLong(MAX_RECORD_BYTES)),
+                // Without a line break, this is the file's last line, and it was cut off.
+                Err(Cause::OpenQuote) => Err(Cause::HalfWritten),
+                other => other.map(|()| end),
             });
         }
-        let length = self.ends[..self.field_count].last().copied().unwrap_or(0);
-        let fields = str::from_utf8(&self.fields[..length]);
-        let fields = fields.expect("the parser removes only whole characters");
-        fields.clone_into(&mut self.decoded);
-        self.separator_bytes = 0;
-        Ok(())
     }
 
-    /// Parses the record at `next` and returns its length in bytes. Stops early if the record
-    /// exceeds a limit.
-    fn parse(&mut self) -> io::Result<usize> {
-        let mut read = 0;
-        let mut written = 0;
-        self.field_count = 0;
-        while read <= MAX_RECORD_BYTES && self.field_count < MAX_FIELDS {
-            // Read more if necessary, because the parser takes an empty input for the end of the
-            // file.
-            self.peek(read)?;
-            let input = &self.text[self.next + read..];
-            // The fields are never longer than their source.
-            if self.fields.len() <= written + input.len() {
-                self.fields.resize(written + input.len() + 1, 0);
-            }
-            let (result, more_read, more_written, more_ends) = self.parser.read_record(
-                input,
-                &mut self.fields[written..],
-                &mut self.ends[self.field_count..],
-            );
-            read += more_read;
-            written += more_written;
-            self.field_count += more_ends;
-            if matches!(result, ReadRecordResult::Record | ReadRecordResult::End) {
-                break;
-            }
-        }
-        Ok(read)
-    }
-
-    /// Checks the quotation marks and the size of the record at `next`, which is `bytes` long.
-    /// Removes the spaces after its closing quotation marks.
-    fn check(&mut self, bytes: usize) -> Result<(), Cause> {
-        let raw = &self.text[self.next..self.next + bytes];
-        self.has_line_break = raw.ends_with(b"\n") || raw.ends_with(b"\r");
-        let paddings = if raw.contains(&b'"') {
-            check_quotes(raw, self.separator)?
-        } else {
-            Vec::new()
+    /// Makes the record at `next`, which is split and `bytes` long, the current one.
+    #[inline]
+    fn take(&mut self, bytes: usize) -> Result<(), Cause> {
+        self.current = self.next..self.next + bytes;
+        let text = self.window.text.as_bytes();
+        let line_break = match text[self.current.end..] {
+            [] => 0,
+            [b'\r', b'\n', ..] => 2,
+            _ => 1,
         };
-        if bytes > MAX_RECORD_BYTES {
-            return Err(Cause::TooLong(MAX_RECORD_BYTES));
+        self.has_line_break = line_break > 0;
+        self.next = self.current.end + line_break;
+        self.line += 1;
+        if self.split.spans_lines {
+            self.line += line_breaks(&text[self.current.clone()]);
         }
-        if self.field_count == MAX_FIELDS {
-            return Err(Cause::TooManyFields(MAX_FIELDS));
+        if self.split.has_doubled_quotes {
+            self.unescape();
         }
-        if !paddings.is_empty() {
-            let ends = &mut self.ends[..self.field_count];
-            remove_paddings(&paddings, &mut self.fields, ends);
-        }
-        Ok(())
+        self.window.check(self.current.clone())
     }
 
-    /// Returns the byte at this distance from `next`; none after the end of the input.
-    fn peek(&mut self, ahead: usize) -> io::Result<Option<u8>> {
-        if self.next + ahead == self.text.len() && !self.at_end {
+    fn unescape(&mut self) {
+        let record = &self.window.text[self.current.clone()];
+        self.unescaped.clear();
+        for field in &mut self.split.fields {
+            let start = self.unescaped.len();
+            // Each doubled mark ends two pieces, of which the second has nothing else.
+            let pieces = record[field.clone()].split_inclusive('"');
+            self.unescaped.extend(pieces.step_by(2));
+            *field = start..self.unescaped.len();
+        }
+    }
+
+    /// Returns the byte at `next`; none at the end of the input.
+    #[inline]
+    fn peek(&mut self) -> io::Result<Option<u8>> {
+        if self.next == self.window.text.len() && !self.window.at_end {
             self.refill()?;
         }
-        Ok(self.text.get(self.next + ahead).copied())
+        Ok(self.window.text.as_bytes().get(self.next).copied())
     }
 
-    #[cold]
     fn refill(&mut self) -> io::Result<()> {
-        self.text.drain(..self.next);
-        self.next = 0;
-        let mut more = (&mut self.input).take(READ_BYTES);
-        self.at_end = more.read_to_end(&mut self.text)? == 0;
-        Ok(())
-    }
-
-    /// Skips a record.
-    fn skip_record(&mut self, bytes: usize) -> io::Result<()> {
-        let raw = &self.text[self.next..self.next + bytes];
-        // The last line break is skipped below.
-        let inside = &raw[..bytes - usize::from(self.has_line_break)];
-        if inside.contains(&b'"') {
-            self.line += line_breaks(inside);
-        }
-        self.next += inside.len();
-        if self.has_line_break {
-            self.skip_line()?;
-        }
-        Ok(())
+        self.current = 0..0;
+        self.window.advance(std::mem::take(&mut self.next))
     }
 
     /// Skips everything up to the next line break, and the line break.
     fn skip_line(&mut self) -> io::Result<()> {
-        while let Some(byte) = self.peek(0)? {
+        while let Some(byte) = self.peek()? {
             self.next += 1;
-            if byte == b'\r' && self.peek(0)? == Some(b'\n') {
+            if byte == b'\r' && self.peek()? == Some(b'\n') {
                 self.next += 1;
             }
             if matches!(byte, b'\r' | b'\n') {
@@ -269,43 +188,23 @@ impl<R: Read> Records<R> {
     }
 }
 
-/// Returns a bit for each byte of a block, which is set if the byte is `wanted`. A branch for each
-/// byte would be mispredicted at most fields.
-fn find_in_block(block: &[u8], wanted: u8) -> u64 {
-    /// Multiplying by this moves the lowest bits of eight bytes into the highest byte.
-    const GATHER: u64 = 0x0102_0408_1020_4080;
-    let mut flags = [!wanted; BLOCK_BYTES];
-    flags[..block.len()].copy_from_slice(block);
-    for flag in &mut flags {
-        *flag = u8::from(*flag == wanted);
-    }
-    let (words, _) = flags.as_chunks::<8>();
-    words.iter().rfold(0, |bits, word| {
-        (bits << 8) | (u64::from_le_bytes(*word).wrapping_mul(GATHER) >> 56)
-    })
-}
-
 impl<'r> Record<'r> {
     /// The number of fields.
+    #[inline]
     pub(super) fn len(&self) -> usize {
-        self.ends.len()
+        self.fields.len()
     }
 
     /// Returns a field; an empty one if the record has fewer.
+    #[inline]
     pub(super) fn field(&self, index: usize) -> &'r str {
-        let Some(end) = self.ends.get(index) else {
-            return "";
-        };
-        let start = if index == 0 {
-            0
-        } else {
-            self.ends[index - 1] + self.separator_bytes
-        };
-        &self.text[start..*end]
+        let bytes = self.fields.get(index);
+        bytes.map_or("", |bytes| &self.text[bytes.clone()])
     }
 
     /// Whether the fields from `first` on are all blank.
+    #[inline]
     pub(super) fn is_blank_from(&self, first: usize) -> bool {
-        (first..self.len()).all(|index| self.field(index).trim().is_empty())
+        (first..self.len()).all(|index| self.field(index).chars().all(char::is_whitespace))
     }
 }

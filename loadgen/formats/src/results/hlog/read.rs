@@ -9,11 +9,11 @@ use base64::engine::general_purpose::STANDARD;
 use base64::{DecodeError, Engine as _};
 use hdrhistogram::Histogram;
 use hdrhistogram::serialization::{DeserializeError, Deserializer};
+use telegraft_history::decoder;
 
 use super::line::{HlogLineError, Interval, Line};
 use super::{Hlog, HlogInterval, HlogRest, VERSION};
 use crate::csv_reader::Cause;
-use crate::encoding::decoder;
 use crate::results::error::{Problem, Reason, ResultsError};
 
 /// A year in nanoseconds. A timestamp more than a year before the `StartTime` is taken as relative

@@ -2,8 +2,9 @@
 
 use std::io::Read as _;
 
+use telegraft_history::decoder;
+
 use super::local_time;
-use crate::encoding::decoder;
 
 /// How many bytes at the start of a file show its format.
 pub const START_BYTES: u64 = 512;

@@ -35,15 +35,32 @@ pub struct StartTimes {
     clock: Option<Clock>,
     /// The first date of the current file.
     first_date: Option<WrittenDate>,
-    /// Parsing a date is slow, and most requests start in the same second as the one before.
-    last_second: Option<ParsedSecond>,
+    parser: TimeParser,
 }
 
-/// A date and time without its fraction of a second.
-struct ParsedSecond {
-    before_fraction: String,
-    after_fraction: String,
+/// Parses times without checking them against the first one, so it can begin anywhere in a log.
+#[derive(Default)]
+pub struct TimeParser {
+    /// The clock and the date of the previous time.
+    previous: Option<(Clock, Option<WrittenDate>)>,
+    /// Parsing a date is slow, and most requests start in the same minute as the one before.
+    last_minute: Option<ParsedMinute>,
+}
+
+/// A date and time without its seconds.
+struct ParsedMinute {
+    before_seconds: String,
+    has_fraction: bool,
+    after_seconds: String,
     moment: Moment,
+}
+
+/// The seconds of a time of day.
+struct Seconds<'t> {
+    ns: u64,
+    has_fraction: bool,
+    /// The text after them.
+    after: &'t str,
 }
 
 impl StartTimes {
@@ -54,7 +71,7 @@ impl StartTimes {
 
     /// Returns a time in nanoseconds.
     pub fn read(&mut self, text: &str) -> Result<u64, StartError> {
-        let moment = self.moment(text).map_err(|error| match error {
+        let moment = self.parser.moment(text).map_err(|error| match error {
             TimeError::Rounded(_) | TimeError::Ticks(_) | TimeError::Year(_) => {
                 Problem::Time(error)
             }
@@ -73,47 +90,107 @@ impl StartTimes {
         }
         Ok(moment.ns)
     }
+}
+
+impl TimeParser {
+    /// Returns a time in nanoseconds, if it has the clock and the date of the previous one. [`StartTimes`] then accepts both or neither.
+    pub fn read_like_previous(&mut self, text: &str) -> Option<u64> {
+        let moment = self.moment(text).ok();
+        let form = moment.map(|moment| (moment.clock, moment.date));
+        let is_alike = std::mem::replace(&mut self.previous, form) == form;
+        moment.filter(|_| is_alike).map(|moment| moment.ns)
+    }
 
     fn moment(&mut self, text: &str) -> Result<Moment, TimeError> {
+        if let Some(moment) = self.last_minute.as_ref().and_then(|last| last.read(text)) {
+            return Ok(moment);
+        }
         // A Unix time has so many digits that its decimal mark is never ambiguous.
         match real(text, Some('.')) {
             Ok(number) if TICKS.contains(&number) => Err(TimeError::Ticks(truncated(text))),
             Ok(number) => time::from_unix_time(number, text),
-            Err(_) => self.date_time(text),
+            Err(_) => {
+                let moment = time::parse_date_time(text)?;
+                self.last_minute = Some(ParsedMinute::new(text, moment));
+                Ok(moment)
+            }
         }
-    }
-
-    fn date_time(&mut self, text: &str) -> Result<Moment, TimeError> {
-        let (before, fraction_ns, after) = split_fraction(text).unwrap_or((text, 0, ""));
-        if let Some(second) = &self.last_second
-            && second.before_fraction == before
-            && second.after_fraction == after
-        {
-            return Ok(Moment {
-                ns: second.moment.ns + fraction_ns,
-                ..second.moment
-            });
-        }
-        let moment = time::parse_date_time(text)?;
-        self.last_second = Some(ParsedSecond {
-            before_fraction: before.to_owned(),
-            after_fraction: after.to_owned(),
-            moment: Moment {
-                ns: moment.ns - fraction_ns,
-                ..moment
-            },
-        });
-        Ok(moment)
     }
 }
 
-/// Splits `12:00:07.25Z` into `12:00:07`, the fraction in nanoseconds, and `Z`.
-fn split_fraction(text: &str) -> Option<(&str, u64, &str)> {
-    let is_seconds = |bytes: &[u8]| matches!(bytes, [b':', b'0'..=b'9', b'0'..=b'9', b'.' | b',']);
-    let mark = text.as_bytes().windows(4).position(is_seconds)? + 3;
-    let rest = &text[mark + 1..];
-    let (digits, after) = rest.split_at(rest.bytes().take_while(u8::is_ascii_digit).count());
-    let missing_digits = MAX_FRACTION_DIGITS.checked_sub(digits.len())?;
-    let ns = digits.parse::<u64>().ok()? * 10_u64.pow(missing_digits as u32);
-    Some((&text[..mark], ns, after))
+impl ParsedMinute {
+    fn new(text: &str, moment: Moment) -> ParsedMinute {
+        let (before, seconds) = find_seconds(text).unwrap_or((text, Seconds::NONE));
+        ParsedMinute {
+            before_seconds: before.to_owned(),
+            has_fraction: seconds.has_fraction,
+            after_seconds: seconds.after.to_owned(),
+            moment: Moment {
+                ns: moment.ns - seconds.ns,
+                ..moment
+            },
+        }
+    }
+
+    /// Returns the time of a text that differs only in its seconds.
+    fn read(&self, text: &str) -> Option<Moment> {
+        let rest = text.strip_prefix(&self.before_seconds)?;
+        let seconds = if self.before_seconds.ends_with(':') {
+            Seconds::read(rest)?
+        } else {
+            rest.is_empty().then_some(Seconds::NONE)?
+        };
+        let is_alike =
+            seconds.has_fraction == self.has_fraction && seconds.after == self.after_seconds;
+        is_alike.then_some(Moment {
+            ns: self.moment.ns + seconds.ns,
+            ..self.moment
+        })
+    }
+}
+
+/// Splits `12:00:07.25Z` after `12:00:`.
+fn find_seconds(text: &str) -> Option<(&str, Seconds<'_>)> {
+    let is_minutes =
+        |bytes: &[u8; 7]| matches!(bytes, [b':', _, _, b':', _, _, next] if *next != b':');
+    // The space gives the last seconds a next byte.
+    let padded = format!("{text} ");
+    let minutes = padded.as_bytes().array_windows().position(is_minutes)?;
+    let (before, rest) = text.split_at(minutes + ":00:".len());
+    // These may be the seconds of a zone.
+    let is_zone = matches!(text.as_bytes()[..minutes], [.., b'+' | b'-', _, _]);
+    Some((before, Seconds::read(rest).filter(|_| !is_zone)?))
+}
+
+impl Seconds<'_> {
+    const NONE: Self = Seconds {
+        ns: 0,
+        has_fraction: false,
+        after: "",
+    };
+
+    /// Reads the `07.25` with which a text begins. It leaves a leap second to the parser of dates.
+    fn read(text: &str) -> Option<Seconds<'_>> {
+        let [tens @ b'0'..=b'5', ones @ b'0'..=b'9', ref rest @ ..] = *text.as_bytes() else {
+            return None;
+        };
+        let digits = match rest {
+            [b'.' | b',', fraction @ ..] => fraction,
+            _ => &[],
+        };
+        let count = digits
+            .iter()
+            .take_while(|byte| byte.is_ascii_digit())
+            .count();
+        let missing_digits = MAX_FRACTION_DIGITS.checked_sub(count)?;
+        let all_digits = [tens, ones]
+            .into_iter()
+            .chain(digits[..count].iter().copied());
+        let number = all_digits.fold(0, |number, digit| 10 * number + u64::from(digit - b'0'));
+        Some(Seconds {
+            ns: number * 10_u64.pow(missing_digits as u32),
+            has_fraction: count > 0,
+            after: &text[if count > 0 { count + 3 } else { 2 }..],
+        })
+    }
 }

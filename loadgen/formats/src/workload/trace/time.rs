@@ -136,8 +136,8 @@ pub(super) fn from_unix_time(number: f64, text: &str) -> Result<Moment, TimeErro
         .find(|per_s| UNIX_S.contains(&(number / per_s)))
         .ok_or_else(|| TimeError::Unix(truncated(text)))?;
     // Spreadsheets save 1772368205123 as 1.77237E+12, which is half an hour off.
-    if let Some((mantissa, _)) = text.split_once(['e', 'E'])
-        && mantissa.bytes().filter(u8::is_ascii_digit).count() < SECOND_DIGITS
+    if let Some(exponent) = text.bytes().position(|byte| matches!(byte, b'e' | b'E'))
+        && text[..exponent].bytes().filter(u8::is_ascii_digit).count() < SECOND_DIGITS
     {
         return Err(TimeError::Rounded(truncated(text)));
     }
