@@ -289,7 +289,8 @@ def column_truths(run: Measured) -> dict[str, dict[str, Truth]]:
             "generator_cpu_cores": generator_cores,
             "limit": DISK if case.arrival == CLOSED else "nothing",
             # These are read from the generator's timers and from the kernel, and no formula derives them.
-            **dict.fromkeys(("schedule_lag_ms", "queue_ms", "generator_delay_ms"), any_time),
+            **dict.fromkeys(("schedule_lag_ms", "queue_ms"), None if case.arrival == CLOSED else any_time),
+            "generator_delay_ms": any_time,
             **dict.fromkeys(("machine_busy_percent", "machine_stolen_percent"), Between(0, 100)),
         },
         "every-run": {

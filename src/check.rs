@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::json;
+use telegraft_formats::progress::Progress;
 use telegraft_formats::results::is_mac_companion;
 use telegraft_history::export::elle_file;
 use telegraft_history::{
@@ -47,9 +47,6 @@ Exit codes:
   3    a guarantee was violated
   105  interrupted";
 
-/// Progress is shown for files of at least this size, which take a second or more to read.
-const PROGRESS_BYTES: u64 = 64 << 20;
-
 /// Check a recorded history for consistency violations.
 ///
 /// `telegraft stress` records every client operation. The check finds acknowledged messages that are lost, duplicated or
@@ -80,7 +77,7 @@ pub(crate) struct Args {
     export: Option<ExportFormat>,
     /// Print nothing; the exit code gives the verdict.
     #[arg(long, help_heading = heading::OUTPUT)]
-    quiet: bool,
+    pub(crate) quiet: bool,
 }
 
 /// How the verdict is printed.
@@ -209,26 +206,14 @@ fn export(args: &Args, histories: &[PathBuf]) -> Result<Exit, Failure> {
 
 fn check_one(args: &Args, path: &Path, stop: &AtomicBool) -> Result<Verdict, HistoryError> {
     let bytes = fs::metadata(path).map_or(0, |metadata| metadata.len());
-    // indicatif draws the bar on stderr, and only if that is a terminal.
-    let bar = if !args.quiet && bytes >= PROGRESS_BYTES {
-        ProgressBar::new(bytes).with_style(
-            ProgressStyle::with_template("{msg} [{bar:30}] {bytes} of {total_bytes}, {eta} left")
-                .expect("the template is valid"),
-        )
-    } else {
-        ProgressBar::hidden()
-    };
-    let file_name = path.file_name().unwrap_or_default();
-    bar.set_message(file_name.to_string_lossy().into_owned());
-    let progress = |read| bar.set_position(read);
+    let bar = Progress::new(bytes);
+    let progress = |read| bar.set(read);
     let options = CheckOptions {
         max_explained: args.explain,
         progress: Some(&progress),
         stop: Some(stop),
     };
-    let verdict = check_file(path, &options);
-    bar.finish_and_clear();
-    verdict
+    check_file(path, &options)
 }
 
 fn print_verdicts(args: &Args, verdicts: &[(&Path, Verdict)]) -> Result<(), Failure> {

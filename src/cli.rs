@@ -84,6 +84,18 @@ enum Command {
 }
 
 impl Command {
+    fn is_quiet(&self) -> bool {
+        match self {
+            Command::Bench(args) => args.output.quiet,
+            Command::Load(args) => args.output.quiet,
+            Command::FindMax(args) => args.output.quiet,
+            Command::Stress(args) => args.output.quiet,
+            Command::Report(args) => args.quiet,
+            Command::Check(args) => args.quiet,
+            _ => false,
+        }
+    }
+
     fn reads_results(&self) -> bool {
         use Command::{Bench, Compare, FindMax, Load, Plot, Report, Stress, Table};
         matches!(
@@ -114,6 +126,9 @@ impl Cli {
     pub(crate) fn run(self) -> Result<Exit, Failure> {
         if self.command.reads_results() {
             telegraft_analysis::start_threads();
+        }
+        if !self.command.is_quiet() {
+            telegraft_formats::progress::show();
         }
         match self.command {
             Command::Bench(args) => bench::run(*args),

@@ -127,7 +127,7 @@ pub(crate) struct Args {
     png: bool,
     /// Print nothing.
     #[arg(long, help_heading = heading::OUTPUT)]
-    quiet: bool,
+    pub(crate) quiet: bool,
 }
 
 /// The heading of the options that replace the report.

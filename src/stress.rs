@@ -145,7 +145,7 @@ pub(crate) struct Args {
     #[arg(long, help_heading = heading::OUTPUT, value_enum, default_value = "text")]
     format: Format,
     #[command(flatten)]
-    output: OutputArgs,
+    pub(crate) output: OutputArgs,
 }
 
 /// Parses a kind of fault. Describes the choices in the help.

@@ -36,15 +36,19 @@ struct MarkSample {
 impl MarkSamples {
     #[inline]
     pub(crate) fn add(&mut self, cell: &str) {
-        let count = |mark: u8| cell.bytes().filter(|byte| *byte == mark).count().min(2);
-        let marks = (count(b'.'), count(b','));
+        let marks = cell.bytes().fold((0, 0), |(points, commas), byte| {
+            (
+                points + usize::from(byte == b'.'),
+                commas + usize::from(byte == b','),
+            )
+        });
         if marks == (0, 0) || !cell.starts_with(|first: char| first.is_ascii_digit()) {
             return;
         }
+        let marks = (marks.0.min(2), marks.1.min(2));
         let mut alike = self.0.iter().filter(|sample| sample.marks == marks);
-        // With both marks, their order decides.
-        let has_both = marks.0 > 0 && marks.1 > 0;
-        if !has_both && alike.clone().any(|sample| sample.required.is_some()) {
+        // A single mark can only show itself.
+        if marks.0 + marks.1 == 1 && alike.clone().any(|sample| sample.required.is_some()) {
             return;
         }
         let required = required_mark(without_unit(cell));

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use rayon::prelude::*;
 use rustc_hash::FxHashMap;
 use telegraft_formats::csv_reader::number::DecimalMark;
+use telegraft_formats::progress::Progress;
 
 use crate::column::{Basis, Column, positions};
 use crate::decimal::MarkEvidence;
@@ -222,6 +223,7 @@ impl Grouping {
         survey: &Survey,
         mut columns: Vec<Column>,
         starts: Option<Starts>,
+        progress: &Progress,
     ) -> Result<Grouping, Refusal> {
         let latency_positions = positions(&columns, |column| column.meaning.is_latency());
         if latency_positions.is_empty() {
@@ -253,7 +255,7 @@ impl Grouping {
             stored_latencies: 0,
             starts,
         };
-        passes::read(sources, &sorter, |batch, source, ends_file| {
+        passes::read(sources, progress, &sorter, |batch, source, ends_file| {
             grouping.merge(batch, source, &sorter)?;
             if ends_file && let Some(starts) = &mut grouping.starts {
                 starts.end_file();
@@ -328,6 +330,7 @@ impl Grouping {
             Some(position) => Ok(position),
             None => {
                 let position = self.find_or_add(seen, sorter)?;
+                seen.cells = Vec::new();
                 Ok(*seen.position.insert(position))
             }
         }

@@ -80,6 +80,9 @@ mod totals;
 mod trials;
 mod value_counts;
 
+#[cfg(test)]
+mod tests;
+
 use std::iter::zip;
 use std::path::PathBuf;
 
@@ -403,11 +406,6 @@ fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
         return Ok(());
     };
     let is_chosen = latency.basis == Basis::Chosen;
-    // `--columns latency=latency_ms` says nothing new about the column. It is an older way to say
-    // `--each-row trial`.
-    if is_chosen && latency.words().meaning() == Some(Meaning::Latency) {
-        return Ok(());
-    }
     // Request numbers, keys and client ids tell rows apart, so they may have become labels.
     let is_id = |column: &Column| {
         column.meaning == Meaning::Label

@@ -7,6 +7,7 @@ use std::sync::Mutex;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use telegraft_formats::csv_reader::{Part, Parts};
+use telegraft_formats::progress::Progress;
 
 use crate::error::Refusal;
 use crate::files::{Line, Source};
@@ -30,6 +31,7 @@ pub(crate) trait Collector: Sync {
 /// The parts of all files that no thread has taken yet.
 struct Queue<'s, S> {
     sources: &'s [Source<'s>],
+    progress: &'s Progress,
     /// The parts of the first of the `sources`, once it is open.
     parts: Option<Parts>,
     /// It gets the state when the newest part is merged.
@@ -52,6 +54,7 @@ struct Merged<M> {
 /// Reads all files. `merge` gets each batch and whether it ends its file. If a row is bad, it gets the rows before that one.
 pub(crate) fn read<C: Collector>(
     sources: &[Source<'_>],
+    progress: &Progress,
     collector: &C,
     merge: impl FnMut(&mut C::Batch, &Source<'_>, bool) -> Result<(), Refusal> + Send,
 ) -> Result<Skipped, Refusal> {
@@ -64,6 +67,7 @@ pub(crate) fn read<C: Collector>(
     first.send(merged).expect("the receiver is here");
     let queue = Mutex::new(Queue {
         sources,
+        progress,
         parts: None,
         turn,
     });
@@ -125,9 +129,12 @@ impl<'s, S> Queue<'s, S> {
         let unreadable = |error| source.unreadable(error);
         let parts = match &mut self.parts {
             Some(parts) => parts,
-            None => self
-                .parts
-                .insert(source.layout.parts(source.open()?).map_err(unreadable)?),
+            None => self.parts.insert(
+                source
+                    .layout
+                    .parts(self.progress.count(source.open()?))
+                    .map_err(unreadable)?,
+            ),
         };
         parts.cut(part, source.part_bytes).map_err(unreadable)
     }

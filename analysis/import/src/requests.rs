@@ -5,6 +5,8 @@
 use std::mem::take;
 use std::sync::Arc;
 
+use telegraft_formats::progress::Progress;
+
 use crate::aggregates::{Aggregate, ReducedLog};
 use crate::choices::Choices;
 use crate::column::Column;
@@ -60,12 +62,18 @@ pub(crate) fn read(
     columns: &[Column],
     choices: &Choices,
 ) -> Result<RunTable, Refusal> {
-    let mut survey = Survey::read(sources, columns, choices, None)?;
+    let sizes = sources
+        .iter()
+        .filter_map(|source| source.path.metadata().ok());
+    let bytes: u64 = sizes.map(|metadata| metadata.len()).sum();
+    let progress = Progress::new(2 * bytes);
+    let mut survey = Survey::read(sources, columns, choices, None, &progress)?;
     if let Some(rows) = MetricRows::find(&survey.cells.columns, choices) {
         let metric = rows
             .selected(choices)
             .ok_or_else(|| rows.refusal(sources, choices))?;
-        survey = Survey::read(sources, columns, choices, Some(metric))?;
+        progress.extend(bytes);
+        survey = Survey::read(sources, columns, choices, Some(metric), &progress)?;
     }
     meanings::assign(&mut survey.cells, choices)?;
     let mut columns = take(&mut survey.cells.columns);
@@ -83,7 +91,7 @@ pub(crate) fn read(
     };
 
     let starts = Starts::find(&mut columns, sources, &survey, choices)?;
-    let mut grouping = Grouping::read(sources, &survey, columns, starts)?;
+    let mut grouping = Grouping::read(sources, &survey, columns, starts, &progress)?;
     let (times, time_error) = match grouping.starts.take().map(|starts| starts.times) {
         Some(Ok(times)) => (Some(times), None),
         Some(Err(refusal)) => (None, Some(Arc::new(refusal.into()))),

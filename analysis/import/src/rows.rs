@@ -46,10 +46,10 @@ pub(crate) struct Row<'r> {
 }
 
 impl<'r> Row<'r> {
-    #[inline]
+    #[inline(always)]
     pub(crate) fn cell(&self, column: usize) -> &'r str {
         match &self.origins[column] {
-            Origin::Field(index) => trimmed(self.fields.text(*index)),
+            Origin::Field(index) => self.fields.trimmed(*index),
             Origin::Fixed(text) => text,
         }
     }
@@ -105,6 +105,7 @@ impl Source<'_> {
             };
             // A comment may have been appended since the first pass.
             let skip = match width {
+                Ok(()) if skip == Skip::Nothing => skip,
                 _ if remarks.is_jmeter_request(&row) => Skip::Nothing,
                 Ok(()) => skip,
                 Err(_) => Skip::CommentsAndTotals,
@@ -128,17 +129,6 @@ impl Source<'_> {
             }
         }
         Ok(has_rows)
-    }
-}
-
-/// Like `str::trim`, but decodes no characters in the usual case.
-#[inline]
-fn trimmed(cell: &str) -> &str {
-    let is_visible = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_graphic);
-    if is_visible(cell.as_bytes().first()) && is_visible(cell.as_bytes().last()) {
-        cell
-    } else {
-        cell.trim()
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::iter::zip;
 
+use telegraft_formats::progress::Progress;
 use telegraft_formats::workload::trace::start_times::StartTimes;
 
 use crate::cells::{Cells, MAX_MIB, begins_number, is_number, is_time};
@@ -69,6 +70,7 @@ impl Survey {
         columns: &[Column],
         choices: &Choices,
         metric: Option<SelectedMetric>,
+        progress: &Progress,
     ) -> Result<Survey, Refusal> {
         let is_latency = |column: &Column| choices.meaning(&column.name) == Some(Meaning::Latency);
         let latencies = positions(columns, is_latency);
@@ -106,7 +108,7 @@ impl Survey {
         let mut cut_off = Vec::new();
         let mut unterminated = Vec::new();
         let mut bytes = 0;
-        cells.skipped = passes::read(sources, &surveyor, |batch, source, _| {
+        cells.skipped = passes::read(sources, progress, &surveyor, |batch, source, _| {
             if let Some((line, cell)) = batch.unterminated.take()
                 && let Some(&at) = source.positions.last()
             {

@@ -32,18 +32,32 @@ const MAX_COMPARED_ROWS: usize = 20;
 const SUM_TOLERANCE: f64 = 0.01;
 
 /// Whether a cell has a word for a total. In a `metric,value` table, `mean` is a metric instead.
+#[inline]
 pub(crate) fn has_total_word(cell: &str, is_long_form: bool) -> bool {
-    // These two tests are cheap, and nearly all cells fail one.
+    // Nearly all cells of a long log fail this cheap test.
+    let may_be_total = match *cell.as_bytes() {
+        [first, second, third, ..] if first.is_ascii_alphabetic() => {
+            let start = [first, second, third].map(|byte| byte.to_ascii_lowercase());
+            let mut words = TOTALS.iter().chain(&["grand"]);
+            words.any(|word| word.as_bytes().first_chunk() == Some(&start))
+        }
+        [first, _, _, ..] => !first.is_ascii_digit(),
+        _ => false,
+    };
+    may_be_total && is_total_word(cell, is_long_form)
+}
+
+fn is_total_word(cell: &str, is_long_form: bool) -> bool {
     if cell.bytes().any(|byte| byte.is_ascii_digit()) {
         return false;
     }
-    let is_total_word = |piece: &[u8]| {
+    let is_listed = |piece: &[u8]| {
         TOTALS
             .iter()
             .any(|word| piece.eq_ignore_ascii_case(word.as_bytes()))
     };
     let mut pieces = cell.as_bytes().split(|byte| !byte.is_ascii_alphabetic());
-    if !pieces.any(is_total_word) {
+    if !pieces.any(is_listed) {
         return false;
     }
     let words = Words::split(cell);

@@ -1,5 +1,7 @@
 //! Counts the distinct values of a request log's column, and the blocks in which they come.
 
+use std::rc::Rc;
+
 use rustc_hash::FxHashMap;
 
 use crate::MAX_TRIALS;
@@ -27,13 +29,13 @@ pub(crate) struct ValueBatch {
     /// The values that this thread has seen, in order.
     values: Vec<SeenValue>,
     /// The index of each value in `values`.
-    indexes: FxHashMap<String, usize>,
+    indexes: FxHashMap<Rc<str>, usize>,
     /// The index of the value of each block of equal cells, and its length.
     blocks: Vec<(usize, usize)>,
 }
 
 struct SeenValue {
-    text: String,
+    text: Rc<str>,
     first_line: Line,
     /// Its position in the [`ValueCounts`], once it is merged.
     position: Option<usize>,
@@ -53,16 +55,17 @@ impl ValueBatch {
     #[inline]
     pub(crate) fn add(&mut self, text: &str, line: &Line) {
         if let Some((index, length)) = self.blocks.last_mut()
-            && self.values[*index].text == text
+            && *self.values[*index].text == *text
         {
             *length += 1;
         } else if let Some(index) = self.indexes.get(text) {
             self.blocks.push((*index, 1));
         } else if self.values.len() <= self.limit {
             self.blocks.push((self.values.len(), 1));
-            self.indexes.insert(text.to_owned(), self.values.len());
+            let text: Rc<str> = text.into();
+            self.indexes.insert(Rc::clone(&text), self.values.len());
             self.values.push(SeenValue {
-                text: text.to_owned(),
+                text,
                 first_line: line.clone(),
                 position: None,
             });
@@ -126,12 +129,15 @@ impl ValueCounts {
             }
             let value = &mut batch.values[index];
             let position = *value.position.get_or_insert_with(|| {
-                *self.positions.entry(value.text.clone()).or_insert_with(|| {
-                    bytes += value.text.len();
-                    column.push(&value.text, &value.first_line);
-                    self.counts.push(0);
-                    self.counts.len() - 1
-                })
+                *self
+                    .positions
+                    .entry(value.text.to_string())
+                    .or_insert_with(|| {
+                        bytes += value.text.len();
+                        column.push(&value.text, &value.first_line);
+                        self.counts.push(0);
+                        self.counts.len() - 1
+                    })
             });
             self.blocks += usize::from(self.previous != Some(position));
             self.previous = Some(position);

@@ -19,6 +19,8 @@ pub struct Arguments {
 pub(crate) struct NamedPaths {
     pub(crate) name: String,
     pub(crate) paths: Vec<PathBuf>,
+    /// The newest path of the arguments before it.
+    pub(crate) after: Option<PathBuf>,
 }
 
 impl Arguments {
@@ -38,7 +40,7 @@ impl Arguments {
     pub fn parse(words: &[PathBuf]) -> Result<Arguments, AnalysisError> {
         let mut arguments = Arguments::default();
         for word in words {
-            let Some(named) = NamedPaths::parse(word) else {
+            let Some(named) = NamedPaths::parse(word, arguments.paths.last()) else {
                 arguments.paths.push(word.clone());
                 continue;
             };
@@ -66,7 +68,7 @@ fn is_earlier_report(path: &Path) -> bool {
 }
 
 impl NamedPaths {
-    fn parse(word: &Path) -> Option<NamedPaths> {
+    fn parse(word: &Path, after: Option<&PathBuf>) -> Option<NamedPaths> {
         let (name, list) = word.to_str()?.split_once('=')?;
         if word.symlink_metadata().is_ok() {
             return None;
@@ -84,6 +86,7 @@ impl NamedPaths {
         Some(NamedPaths {
             name: name.trim().to_owned(),
             paths,
+            after: after.cloned(),
         })
     }
 

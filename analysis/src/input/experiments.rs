@@ -31,18 +31,22 @@ pub(crate) struct Experiment {
     /// Indexes into [`Data::sources`], in the user's order.
     pub(crate) directories: Vec<usize>,
     /// Where the command line has it: the position of its first directory that no earlier experiment has.
+    /// Without such a directory, it is that of the directory before it.
     pub(crate) position: usize,
+    has_new_directory: bool,
 }
 
 impl Data {
     /// Records the experiments that the user has named. Their paths are among those that were read.
     pub(crate) fn with_names(mut self, named: &[NamedPaths]) -> Data {
-        for NamedPaths { name, paths } in named {
-            let located = paths.iter().filter_map(|path| locate::results(path).ok());
-            let paths: Vec<PathBuf> = located
+        let directories = |path: &PathBuf| {
+            let found = locate::results(path).into_iter();
+            found
                 .flat_map(|found| found.directories)
                 .map(|path| canonical(&path))
-                .collect();
+        };
+        for NamedPaths { name, paths, after } in named {
+            let paths: Vec<PathBuf> = paths.iter().flat_map(directories).collect();
             // `results/* network=results/delay` names a directory twice on purpose.
             self.problems.retain(|problem| {
                 let path = home::resolve(Path::new(&problem.file), Path::new(""));
@@ -52,6 +56,7 @@ impl Data {
             self.named.push(NamedPaths {
                 name: name.clone(),
                 paths,
+                after: after.iter().flat_map(directories).last(),
             });
         }
         self
@@ -75,10 +80,11 @@ impl Data {
             experiments.push(Experiment {
                 name: None,
                 position: self.first_position(&directories),
+                has_new_directory: true,
                 directories,
             });
         }
-        experiments.sort_by_key(|experiment| experiment.position);
+        experiments.sort_by_key(|experiment| (experiment.position, !experiment.has_new_directory));
         experiments
     }
 
@@ -167,12 +173,20 @@ impl Data {
             }
             let first_new = directories.iter().find(|at| !earlier.contains(at));
             let previous = experiments.last().map_or(0, |previous| previous.position);
-            let position = first_new.map_or(previous, |at| self.sources[*at].position);
+            let mut sources = self.sources.iter();
+            let after =
+                sources.find(|source| Some(&source.canonical_path) == same_name[0].after.as_ref());
+            let position = match first_new {
+                Some(at) => self.sources[*at].position,
+                None => previous.max(after.map_or(0, |source| source.position)),
+            };
+            let has_new_directory = first_new.is_some();
             earlier.extend(&directories);
             experiments.push(Experiment {
                 name: Some(same_name[0].name.clone()),
                 directories,
                 position,
+                has_new_directory,
             });
         }
         experiments

@@ -8,6 +8,7 @@
 //! | module | subject |
 //! |---|---|
 //! | [`encoding`] | bytes as text |
+//! | [`progress`] | the progress bar of a long reading |
 //! | [`shell`] | words of commands that a user can paste |
 //! | [`home`] | paths without the user's home directory |
 //! | [`csv_reader`] | CSV files as people save them |
@@ -27,6 +28,7 @@ pub mod csv_reader;
 pub mod encoding;
 pub mod home;
 pub mod places;
+pub mod progress;
 pub mod results;
 pub mod settings;
 pub mod shell;

@@ -138,7 +138,7 @@ impl<R: Read> CsvFile<R> {
     ///
     /// # Errors
     /// The file cannot be read.
-    #[inline]
+    #[inline(always)]
     pub fn next_row(&mut self) -> io::Result<Option<(u64, Result<RawRow<'_>, Cause>)>> {
         while let Some((line, read)) = self.records.next()? {
             if let Err(cause) = read {
@@ -206,9 +206,14 @@ impl<'r> RawRow<'r> {
     }
 
     /// Returns the field at a position in the file.
-    #[inline]
-    pub fn text(&self, index: usize) -> &'r str {
+    pub(crate) fn text(&self, index: usize) -> &'r str {
         self.0.text(index)
+    }
+
+    /// Returns the field at a position in the file, without the white space around it.
+    #[inline(always)]
+    pub fn trimmed(&self, index: usize) -> &'r str {
+        self.0.record.trimmed(index)
     }
 
     /// Returns the field of one of the row type's columns; an empty one if the file lacks it.

@@ -109,15 +109,17 @@ fn plain(text: &str, decimal: DecimalMark) -> Option<f64> {
     let mut digits = 0_i64;
     let mut decimals = None;
     for (at, byte) in text.bytes().enumerate() {
-        if byte.is_ascii_digit() {
-            digits = 10 * digits + i64::from(byte - b'0');
+        let digit = byte.wrapping_sub(b'0');
+        if digit < 10 {
+            digits = 10 * digits + i64::from(digit);
         } else if decimal == Some(char::from(byte)) && decimals.is_none() && at > 0 {
             decimals = Some(text.len() - at - 1);
         } else {
             return None;
         }
     }
-    Some(digits as f64 / POWERS_OF_TEN[decimals.unwrap_or(0)])
+    let number = digits as f64;
+    Some(decimals.map_or(number, |decimals| number / POWERS_OF_TEN[decimals]))
 }
 
 /// Parses a number that may have a fraction.

@@ -3,7 +3,6 @@
 //! A line break ends a record if an even number of quotation marks precedes it. ⚠ That holds only up to the first bad record. So the
 //! parts give the rows of one pass up to its first error, and that error. What follows it must not be used.
 
-use std::fs::File;
 use std::io::{self, Read};
 use std::sync::Arc;
 
@@ -48,10 +47,12 @@ impl<R: Read> CsvFile<R> {
     /// Returns the layout of the rows that are not read yet.
     pub fn into_layout(self) -> Layout {
         let (offset, line) = self.records.position();
+        let has_line_break = self.records.record().has_line_break;
         Layout {
             header: self.header,
             separator: self.records.separator,
-            offset,
+            // What follows a half-written header is no row.
+            offset: if has_line_break { offset } else { u64::MAX },
             line,
         }
     }
@@ -67,7 +68,7 @@ impl Layout {
     ///
     /// # Errors
     /// The file cannot be read.
-    pub fn rows(&self, file: File) -> io::Result<CsvFile<impl Read + use<>>> {
+    pub fn rows<R: Read>(&self, file: R) -> io::Result<CsvFile<impl Read + use<R>>> {
         Ok(self.read(self.skip_header(file)?, self.line))
     }
 
@@ -75,7 +76,7 @@ impl Layout {
     ///
     /// # Errors
     /// The file cannot be read.
-    pub fn parts(&self, file: File) -> io::Result<Parts> {
+    pub fn parts(&self, file: impl Read + Send + 'static) -> io::Result<Parts> {
         Ok(Parts {
             input: Box::new(self.skip_header(file)?),
             rest: Vec::new(),
@@ -89,7 +90,7 @@ impl Layout {
         self.read(&part.text[..], part.line)
     }
 
-    fn skip_header(&self, file: File) -> io::Result<impl Read + Send + use<>> {
+    fn skip_header<R: Read>(&self, file: R) -> io::Result<impl Read + use<R>> {
         let mut text = decoder(file);
         io::copy(&mut (&mut text).take(self.offset), &mut io::sink())?;
         Ok(text)

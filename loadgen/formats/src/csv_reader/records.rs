@@ -67,11 +67,12 @@ impl<R: Read> Records<R> {
         if self.line == 1 && self.peek()?.is_some() && self.window.text.starts_with('\u{feff}') {
             self.next = self.next.max('\u{feff}'.len_utf8());
         }
-        while let Some(b'\n' | b'\r') = self.peek()? {
-            self.skip_line()?;
-        }
-        if self.peek()?.is_none() {
-            return Ok(None);
+        loop {
+            match self.peek()? {
+                None => return Ok(None),
+                Some(b'\n' | b'\r') => self.skip_line()?,
+                Some(_) => break,
+            }
         }
         let line = self.line;
         let read = match self.split()? {
@@ -196,15 +197,39 @@ impl<'r> Record<'r> {
     }
 
     /// Returns a field; an empty one if the record has fewer.
-    #[inline]
+    #[inline(always)]
     pub(super) fn field(&self, index: usize) -> &'r str {
         let bytes = self.fields.get(index);
         bytes.map_or("", |bytes| &self.text[bytes.clone()])
     }
 
-    /// Whether the fields from `first` on are all blank.
-    #[inline]
-    pub(super) fn is_blank_from(&self, first: usize) -> bool {
-        (first..self.len()).all(|index| self.field(index).chars().all(char::is_whitespace))
+    /// Returns a field without the white space around it. Unlike `str::trim`, this decodes no characters in the usual case.
+    #[inline(always)]
+    pub(super) fn trimmed(&self, index: usize) -> &'r str {
+        let field = self.field(index);
+        let is_visible = |byte: &u8| byte.is_ascii_graphic();
+        match field.as_bytes() {
+            [] => field,
+            [only] if is_visible(only) => field,
+            [first, .., last] if is_visible(first) && is_visible(last) => field,
+            _ => trim(field),
+        }
     }
+
+    /// Whether the fields from `first` on are all blank.
+    #[inline(always)]
+    pub(super) fn is_blank_from(&self, first: usize) -> bool {
+        for index in first..self.len() {
+            if !self.trimmed(index).is_empty() {
+                return false;
+            }
+        }
+        true
+    }
+}
+
+#[cold]
+#[inline(never)]
+fn trim(field: &str) -> &str {
+    field.trim()
 }

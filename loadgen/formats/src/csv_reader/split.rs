@@ -26,40 +26,44 @@ pub(super) struct Split {
 impl Split {
     /// Splits the record at the start of `text`. Returns the position of its line break or of its
     /// error, or else the length of the text.
+    #[inline]
     pub(super) fn read(&mut self, text: &[u8], separator: u8) -> (usize, Result<(), Cause>) {
         self.fields.clear();
         self.has_doubled_quotes = false;
         self.spans_lines = false;
         let mut stops = Stops::new(text, separator);
         let mut start = 0;
-        loop {
+        while self.fields.len() < MAX_FIELDS - 1 {
             let mut end = stops.next();
-            let mut field = start..end;
-            if text.get(end) == Some(&b'"') {
-                if end > start {
-                    return (end, Err(Cause::StrayQuote));
-                }
-                let Some(closing) = self.find_closing_quote(&mut stops) else {
-                    return (text.len(), Err(Cause::OpenQuote));
-                };
-                field = start + 1..closing;
-                end = stops.next();
-                let mut padding = text[closing + 1..end].iter();
-                if text.get(end) == Some(&b'"') || padding.any(|byte| !b" \t".contains(byte)) {
-                    return (closing, Err(Cause::StrayQuote));
-                }
+            if text.get(end) == Some(&separator) {
+                self.fields.push(start..end);
+                start = end + 1;
+                continue;
+            } else if text.get(end) != Some(&b'"') {
+                self.fields.push(start..end);
+                return (end, Ok(()));
+            } else if end > start {
+                return (end, Err(Cause::StrayQuote));
             }
-            self.fields.push(field);
-            if self.fields.len() == MAX_FIELDS {
-                return (end, Err(Cause::TooManyFields(MAX_FIELDS)));
-            } else if text.get(end) != Some(&separator) {
+            let Some(closing) = self.find_closing_quote(&mut stops) else {
+                return (text.len(), Err(Cause::OpenQuote));
+            };
+            end = stops.next();
+            let is_padding = |byte: &u8| matches!(byte, b' ' | b'\t');
+            if text.get(end) == Some(&b'"') || !text[closing + 1..end].iter().all(is_padding) {
+                return (closing, Err(Cause::StrayQuote));
+            }
+            self.fields.push(start + 1..closing);
+            if text.get(end) != Some(&separator) {
                 return (end, Ok(()));
             }
             start = end + 1;
         }
+        (start, Err(Cause::TooManyFields(MAX_FIELDS)))
     }
 
     /// Returns the position of the next quotation mark that is not doubled.
+    #[inline(always)]
     fn find_closing_quote(&mut self, stops: &mut Stops<'_>) -> Option<usize> {
         loop {
             let at = stops.next();
@@ -115,6 +119,7 @@ impl<'t> Stops<'t> {
 
 /// Returns a bit for each of the first bytes of a text, which is set for a stop. The compiler
 /// vectorizes the comparisons.
+#[inline(always)]
 fn find_stops(text: &[u8], separator: u8) -> u32 {
     /// Multiplying by this moves the lowest bits of eight bytes into the highest byte.
     const GATHER: u64 = 0x0102_0408_1020_4080;

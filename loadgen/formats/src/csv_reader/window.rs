@@ -69,6 +69,7 @@ impl<R: Read> Window<R> {
     }
 
     /// Checks that some bytes of the text were UTF-8 in the input.
+    #[inline]
     pub(super) fn check(&self, bytes: Range<usize>) -> Result<(), Cause> {
         let earlier = self.replaced.partition_point(|(at, _)| *at < bytes.start);
         match self.replaced.get(earlier) {

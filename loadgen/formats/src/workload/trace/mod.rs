@@ -63,6 +63,7 @@ pub use selection::{Columns, ColumnsError, Meaning, Selection};
 pub use set_up::{SetUp, SetUpRoom};
 pub use understood::Understood;
 
+use crate::progress::Progress;
 use crate::workload::{Kind, Step};
 
 /// The largest number of lines in a recording. Each takes 24 bytes of memory, so these take 1.2 GB.
@@ -138,7 +139,9 @@ pub fn read_selected(
         path: path.to_owned(),
         source,
     })?;
-    parse::parse(file, selection, send_bytes, MAX_LINES).map_err(|error| error.in_file(path))
+    let progress = Progress::new(file.metadata().map_or(0, |metadata| metadata.len()));
+    parse::parse(progress.count(file), selection, send_bytes, MAX_LINES)
+        .map_err(|error| error.in_file(path))
 }
 
 /// Returns the median size of the sends in bytes; none without sends.

@@ -158,7 +158,8 @@ fn find_seconds(text: &str) -> Option<(&str, Seconds<'_>)> {
     let minutes = padded.as_bytes().array_windows().position(is_minutes)?;
     let (before, rest) = text.split_at(minutes + ":00:".len());
     // These may be the seconds of a zone.
-    let is_zone = matches!(text.as_bytes()[..minutes], [.., b'+' | b'-', _, _]);
+    let before_hour = text[..minutes].trim_end_matches(|digit: char| digit.is_ascii_digit());
+    let is_zone = before_hour.ends_with(['+', '-', '−']);
     Some((before, Seconds::read(rest).filter(|_| !is_zone)?))
 }
 

@@ -136,12 +136,13 @@ pub(super) fn from_unix_time(number: f64, text: &str) -> Result<Moment, TimeErro
         .find(|per_s| UNIX_S.contains(&(number / per_s)))
         .ok_or_else(|| TimeError::Unix(truncated(text)))?;
     // Spreadsheets save 1772368205123 as 1.77237E+12, which is half an hour off.
-    if let Some(exponent) = text.bytes().position(|byte| matches!(byte, b'e' | b'E'))
+    if let Some(exponent) = memchr::memchr2(b'e', b'E', text.as_bytes())
         && text[..exponent].bytes().filter(u8::is_ascii_digit).count() < SECOND_DIGITS
     {
         return Err(TimeError::Rounded(truncated(text)));
     }
-    let seconds = (number / per_s).floor();
+    // The number is positive, so this rounds down.
+    let seconds = (number / per_s) as i64 as f64;
     let micros = ((number - seconds * per_s) / per_s * 1e6).round();
     Ok(Moment {
         clock: Clock::Utc,
