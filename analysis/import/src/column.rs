@@ -352,7 +352,7 @@ impl Column {
     }
 
     /// Normalizes flags and counts: `3.0` replicas become `3`, but the label `1.10` stays.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn normalized_text<'t>(&self, text: &'t str, decimal: DecimalMark) -> Cow<'t, str> {
         if self.is_flag {
             return if means_no_error(text) { "no" } else { "yes" }.into();
@@ -390,7 +390,7 @@ impl Column {
     }
 
     /// Returns the latency of a request in ms; `None` if the cell is negative or has no digits.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn request_latency(
         &self,
         text: &str,
@@ -411,7 +411,7 @@ impl Column {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn latency_ms(&self, text: &str, line: &Line, decimal: DecimalMark) -> Result<f64, Refusal> {
         let (digits, cell_unit) = split_unit(text);
         let number = parse_amount(digits, decimal).map_err(|cause| self.bad_cell(cause, line))?;
@@ -430,6 +430,7 @@ impl Column {
 }
 
 /// Parses a rate or a time. The result has no sign, even if the text is `-0`.
+#[inline(always)]
 fn parse_amount(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
     match real(text, decimal)? {
         number if (0.0..TOO_LARGE).contains(&number) => Ok(number.abs()),
@@ -438,7 +439,7 @@ fn parse_amount(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
 }
 
 /// Splits `2.3ms` into its number and its unit. Any other text stays whole.
-#[inline]
+#[inline(always)]
 fn split_unit(text: &str) -> (&str, Option<Unit>) {
     if text.as_bytes().last().is_some_and(u8::is_ascii_digit) {
         return (text, None);

@@ -9,7 +9,7 @@ use crate::choices::{Choices, RowKind};
 use crate::files::{Source, names_metric};
 use crate::names::Meaning;
 use crate::rows::Row;
-use crate::totals::has_total_word;
+use crate::totals::{has_total_word, may_have_total_word};
 use crate::{jmeter, long_form};
 
 /// The columns of one file that tell remarks from rows.
@@ -49,12 +49,14 @@ impl RemarkFinder {
         }
     }
 
+    #[inline]
     pub(crate) fn is_jmeter_request(&self, row: &Row<'_>) -> bool {
         self.start_position
             .is_some_and(|at| begins_number(row.cell(at)))
     }
 
     /// `width` says whether the row has as many fields as the header.
+    #[inline]
     pub(crate) fn is_comment(
         &self,
         source: &Source<'_>,
@@ -82,9 +84,13 @@ impl RemarkFinder {
     }
 
     /// Returns the position of the row's word for a total, unless the row has a trial number.
+    #[inline]
     pub(crate) fn total_position(&self, row: &Row<'_>) -> Option<usize> {
         let mut positions = self.total_positions.iter().copied();
-        let position = positions.find(|at| has_total_word(row.cell(*at), self.is_long_form))?;
+        let position = positions.find(|at| {
+            may_have_total_word(row.untrimmed(*at))
+                && has_total_word(row.cell(*at), self.is_long_form)
+        })?;
         let is_trial_number = |at: &usize| row.cell(*at).parse::<u64>().is_ok();
         (!self.trial_positions.iter().any(is_trial_number)).then_some(position)
     }

@@ -46,6 +46,15 @@ pub(crate) struct Row<'r> {
 }
 
 impl<'r> Row<'r> {
+    /// Returns a cell with the white space around it. That is faster, and enough for a first test.
+    #[inline(always)]
+    pub(crate) fn untrimmed(&self, column: usize) -> &'r [u8] {
+        match &self.origins[column] {
+            Origin::Field(index) => self.fields.bytes(*index),
+            Origin::Fixed(text) => text.as_bytes(),
+        }
+    }
+
     #[inline(always)]
     pub(crate) fn cell(&self, column: usize) -> &'r str {
         match &self.origins[column] {

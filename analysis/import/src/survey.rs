@@ -49,7 +49,9 @@ struct Surveyor<'s> {
 struct Batch {
     /// The columns whose values are still counted.
     columns: Vec<ValueBatch>,
-    /// One for each latency column.
+    /// The position of the file that the `marks` are of.
+    source: usize,
+    /// One for each latency column. They are kept from part to part, because a sample adds its evidence only once.
     marks: Vec<MarkSamples>,
     last_line: u64,
     /// The line that ends the file without a line break, and its last cell. It is the only row of its batch.
@@ -120,12 +122,13 @@ impl Survey {
                 };
                 if is_cut_off {
                     cut_off.push(line);
+                    batch.marks.fill(MarkSamples::default());
                     batch.clear();
                 } else if is_latency && is_number(&cell) {
                     unterminated.push(line);
                 }
             }
-            let file = &mut files[source.header_line.source];
+            let file = &mut files[batch.source];
             file.last_line = file.last_line.max(batch.last_line);
             for (at, samples) in zip(&latencies, &batch.marks) {
                 file.evidence[*at].add_samples(samples);
@@ -168,6 +171,7 @@ impl Collector for Surveyor<'_> {
             columns: limits
                 .map(|(at, limit)| ValueBatch::new(at, *limit))
                 .collect(),
+            source: 0,
             marks: vec![MarkSamples::default(); self.latency_positions.len()],
             last_line: 0,
             unterminated: None,
@@ -188,12 +192,16 @@ impl Collector for Surveyor<'_> {
         {
             batch.unterminated = Some((line.clone(), row.cell(at).to_owned()));
         }
+        if batch.source != line.source {
+            batch.source = line.source;
+            batch.marks.fill(MarkSamples::default());
+        }
         batch.last_line = line.number;
         for (at, samples) in zip(self.latency_positions, &mut batch.marks) {
             samples.add(row.cell(*at));
         }
         for values in &mut batch.columns {
-            values.add(row.cell(values.position), line);
+            values.add(row, line);
         }
         Ok(())
     }
@@ -202,13 +210,12 @@ impl Collector for Surveyor<'_> {
 impl Batch {
     fn clear(&mut self) {
         self.columns.iter_mut().for_each(ValueBatch::clear);
-        self.marks.fill(MarkSamples::default());
         self.last_line = 0;
     }
 }
 
 impl Selection {
-    #[inline]
+    #[inline(always)]
     pub(crate) fn has(&self, row: &Row<'_>) -> bool {
         let mut filters = self.trial_filters.iter();
         filters.all(|filter| filter.matches(row.cell(filter.position)))

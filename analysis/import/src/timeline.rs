@@ -204,6 +204,7 @@ impl OpenFile {
 }
 
 /// Extends the span of a key, so that it contains `span`.
+#[inline]
 pub(crate) fn extend<K: Eq + Hash>(spans: &mut FxHashMap<K, Span>, key: K, span: Span) {
     spans
         .entry(key)

@@ -31,23 +31,23 @@ const MAX_COMPARED_ROWS: usize = 20;
 /// Means get no such tolerance, because a configuration named `average` often lies near the mean.
 const SUM_TOLERANCE: f64 = 0.01;
 
-/// Whether a cell has a word for a total. In a `metric,value` table, `mean` is a metric instead.
-#[inline]
-pub(crate) fn has_total_word(cell: &str, is_long_form: bool) -> bool {
-    // Nearly all cells of a long log fail this cheap test.
-    let may_be_total = match *cell.as_bytes() {
-        [first, second, third, ..] if first.is_ascii_alphabetic() => {
-            let start = [first, second, third].map(|byte| byte.to_ascii_lowercase());
-            let mut words = TOTALS.iter().chain(&["grand"]);
-            words.any(|word| word.as_bytes().first_chunk() == Some(&start))
+/// A cheap test before [`has_total_word`], which nearly all cells of a long log fail.
+#[inline(always)]
+pub(crate) fn may_have_total_word(cell: &[u8]) -> bool {
+    // The first three letters, in lower case.
+    let key = |word: &[u8]| u32::from_le_bytes([word[0], word[1], word[2], 0]) | 0x20_2020;
+    match cell {
+        [first, _, _, ..] if first.is_ascii_alphabetic() => {
+            key(cell) == key(b"grand")
+                || TOTALS.iter().any(|word| key(word.as_bytes()) == key(cell))
         }
         [first, _, _, ..] => !first.is_ascii_digit(),
         _ => false,
-    };
-    may_be_total && is_total_word(cell, is_long_form)
+    }
 }
 
-fn is_total_word(cell: &str, is_long_form: bool) -> bool {
+/// Whether a cell has a word for a total. In a `metric,value` table, `mean` is a metric instead.
+pub(crate) fn has_total_word(cell: &str, is_long_form: bool) -> bool {
     if cell.bytes().any(|byte| byte.is_ascii_digit()) {
         return false;
     }

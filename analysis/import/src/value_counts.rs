@@ -7,6 +7,7 @@ use rustc_hash::FxHashMap;
 use crate::MAX_TRIALS;
 use crate::column::Column;
 use crate::files::Line;
+use crate::rows::Row;
 
 /// The distribution of a column's values. Counting stops when they are too many for a label.
 #[derive(Clone, Default)]
@@ -53,12 +54,20 @@ impl ValueBatch {
     }
 
     #[inline]
-    pub(crate) fn add(&mut self, text: &str, line: &Line) {
-        if let Some((index, length)) = self.blocks.last_mut()
-            && *self.values[*index].text == *text
-        {
-            *length += 1;
-        } else if let Some(index) = self.indexes.get(text) {
+    pub(crate) fn add(&mut self, row: &Row<'_>, line: &Line) {
+        match self.blocks.last_mut() {
+            Some((index, length))
+                if self.values[*index].text.as_bytes() == row.untrimmed(self.position) =>
+            {
+                *length += 1
+            }
+            _ => self.add_block(row.cell(self.position), line),
+        }
+    }
+
+    #[inline]
+    fn add_block(&mut self, text: &str, line: &Line) {
+        if let Some(index) = self.indexes.get(text) {
             self.blocks.push((*index, 1));
         } else if self.values.len() <= self.limit {
             self.blocks.push((self.values.len(), 1));

@@ -175,7 +175,7 @@ impl<'r> RawRow<'r> {
 
     /// Checks the number of fields. A row may lack the unnamed columns at its end, and may have
     /// more blank fields than the header.
-    #[inline]
+    #[inline(always)]
     pub fn check_width(&self) -> Result<(), Cause> {
         let Fields { record, header } = self.0;
         let found = record.len();
@@ -214,6 +214,12 @@ impl<'r> RawRow<'r> {
     #[inline(always)]
     pub fn trimmed(&self, index: usize) -> &'r str {
         self.0.record.trimmed(index)
+    }
+
+    /// Returns the bytes of the field at a position in the file.
+    #[inline(always)]
+    pub fn bytes(&self, index: usize) -> &'r [u8] {
+        self.0.record.bytes(index)
     }
 
     /// Returns the field of one of the row type's columns; an empty one if the file lacks it.

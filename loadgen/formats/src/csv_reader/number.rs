@@ -98,6 +98,7 @@ fn normalized(text: &str, decimal: DecimalMark) -> Result<Cow<'_, str>, Cause> {
 
 /// Returns the value of a short text that has only digits and perhaps the decimal mark, as nearly
 /// all cells of a log do.
+#[inline]
 fn plain(text: &str, decimal: DecimalMark) -> Option<f64> {
     /// An `f64` holds these exactly, and any whole number with this many digits. So their quotient is rounded correctly.
     const POWERS_OF_TEN: [f64; 16] = [
@@ -106,27 +107,38 @@ fn plain(text: &str, decimal: DecimalMark) -> Option<f64> {
     if text.is_empty() || text.len() >= POWERS_OF_TEN.len() {
         return None;
     }
-    let mut digits = 0_i64;
-    let mut decimals = None;
-    for (at, byte) in text.bytes().enumerate() {
-        let digit = byte.wrapping_sub(b'0');
-        if digit < 10 {
-            digits = 10 * digits + i64::from(digit);
-        } else if decimal == Some(char::from(byte)) && decimals.is_none() && at > 0 {
-            decimals = Some(text.len() - at - 1);
-        } else {
-            return None;
+    let (whole, rest) = append_digits(0, text.as_bytes());
+    match rest {
+        [] => Some(whole as f64),
+        [mark, fraction @ ..] if decimal == Some(char::from(*mark)) && rest.len() < text.len() => {
+            let (digits, rest) = append_digits(whole, fraction);
+            rest.is_empty()
+                .then(|| digits as f64 / POWERS_OF_TEN[fraction.len()])
         }
+        _ => None,
     }
-    let number = digits as f64;
-    Some(decimals.map_or(number, |decimals| number / POWERS_OF_TEN[decimals]))
+}
+
+/// Appends the digits with which a text begins to a number. Returns the rest of the text too.
+#[inline]
+fn append_digits(mut number: i64, mut text: &[u8]) -> (i64, &[u8]) {
+    while let [digit @ b'0'..=b'9', rest @ ..] = text {
+        number = 10 * number + i64::from(digit - b'0');
+        text = rest;
+    }
+    (number, text)
 }
 
 /// Parses a number that may have a fraction.
+#[inline]
 pub fn real(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
-    if let Some(number) = plain(text, decimal) {
-        return Ok(number);
+    match plain(text, decimal) {
+        Some(number) => Ok(number),
+        None => in_any_notation(text, decimal),
     }
+}
+
+fn in_any_notation(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
     if decimal == Some('.')
         && let Ok(number) = text.parse()
     {

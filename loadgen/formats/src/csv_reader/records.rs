@@ -61,7 +61,7 @@ impl<R: Read> Records<R> {
 
     /// Reads the next record and returns the number of its first line; none at the end. After a
     /// record whose end is unknown, reading continues with the line after its first line.
-    #[inline]
+    #[inline(always)]
     pub(super) fn next(&mut self) -> io::Result<Option<(u64, Result<(), Cause>)>> {
         // The decoder has removed one byte-order mark. Some programs write a second.
         if self.line == 1 && self.peek()?.is_some() && self.window.text.starts_with('\u{feff}') {
@@ -90,7 +90,7 @@ impl<R: Read> Records<R> {
     }
 
     /// Returns the record that was read last. A bad one has no fields.
-    #[inline]
+    #[inline(always)]
     pub(super) fn record(&self) -> Record<'_> {
         Record {
             text: if self.split.has_doubled_quotes {
@@ -105,7 +105,7 @@ impl<R: Read> Records<R> {
 
     /// Splits the record at `next`, and returns its length without the line break. The window then
     /// has the whole line break.
-    #[inline]
+    #[inline(always)]
     fn split(&mut self) -> io::Result<Result<usize, Cause>> {
         loop {
             let rest = &self.window.text.as_bytes()[self.next..];
@@ -126,7 +126,7 @@ impl<R: Read> Records<R> {
     }
 
     /// Makes the record at `next`, which is split and `bytes` long, the current one.
-    #[inline]
+    #[inline(always)]
     fn take(&mut self, bytes: usize) -> Result<(), Cause> {
         self.current = self.next..self.next + bytes;
         let text = self.window.text.as_bytes();
@@ -147,6 +147,7 @@ impl<R: Read> Records<R> {
         self.window.check(self.current.clone())
     }
 
+    #[inline(never)]
     fn unescape(&mut self) {
         let record = &self.window.text[self.current.clone()];
         self.unescaped.clear();
@@ -160,7 +161,7 @@ impl<R: Read> Records<R> {
     }
 
     /// Returns the byte at `next`; none at the end of the input.
-    #[inline]
+    #[inline(always)]
     fn peek(&mut self) -> io::Result<Option<u8>> {
         if self.next == self.window.text.len() && !self.window.at_end {
             self.refill()?;
@@ -174,6 +175,7 @@ impl<R: Read> Records<R> {
     }
 
     /// Skips everything up to the next line break, and the line break.
+    #[cold]
     fn skip_line(&mut self) -> io::Result<()> {
         while let Some(byte) = self.peek()? {
             self.next += 1;
@@ -203,6 +205,13 @@ impl<'r> Record<'r> {
         bytes.map_or("", |bytes| &self.text[bytes.clone()])
     }
 
+    /// Returns the bytes of a field, which takes fewer checks than its text.
+    #[inline(always)]
+    pub(super) fn bytes(&self, index: usize) -> &'r [u8] {
+        let bytes = self.fields.get(index);
+        bytes.map_or(&[], |bytes| &self.text.as_bytes()[bytes.clone()])
+    }
+
     /// Returns a field without the white space around it. Unlike `str::trim`, this decodes no characters in the usual case.
     #[inline(always)]
     pub(super) fn trimmed(&self, index: usize) -> &'r str {
@@ -220,7 +229,8 @@ impl<'r> Record<'r> {
     #[inline(always)]
     pub(super) fn is_blank_from(&self, first: usize) -> bool {
         for index in first..self.len() {
-            if !self.trimmed(index).is_empty() {
+            let is_visible = self.bytes(index).first().is_some_and(u8::is_ascii_graphic);
+            if is_visible || !self.trimmed(index).is_empty() {
                 return false;
             }
         }

@@ -101,6 +101,7 @@ impl TimeParser {
         moment.filter(|_| is_alike).map(|moment| moment.ns)
     }
 
+    #[inline(always)]
     fn moment(&mut self, text: &str) -> Result<Moment, TimeError> {
         if let Some(moment) = self.last_minute.as_ref().and_then(|last| last.read(text)) {
             return Ok(moment);

@@ -130,14 +130,17 @@ pub(super) fn offset(number: f64, text: &str, is_recording: bool) -> Result<Mome
 
 /// Reads a Unix time to the microsecond. The number's magnitude tells whether it counts s, ms, µs
 /// or ns.
+#[inline]
 pub(super) fn from_unix_time(number: f64, text: &str) -> Result<Moment, TimeError> {
     let per_s = UNITS_PER_S
         .into_iter()
         .find(|per_s| UNIX_S.contains(&(number / per_s)))
         .ok_or_else(|| TimeError::Unix(truncated(text)))?;
     // Spreadsheets save 1772368205123 as 1.77237E+12, which is half an hour off.
-    if let Some(exponent) = memchr::memchr2(b'e', b'E', text.as_bytes())
-        && text[..exponent].bytes().filter(u8::is_ascii_digit).count() < SECOND_DIGITS
+    let first = text.as_bytes().first_chunk::<SECOND_DIGITS>();
+    if !first.is_some_and(|first| first.iter().all(u8::is_ascii_digit))
+        && let Some((mantissa, _)) = text.split_once(['e', 'E'])
+        && mantissa.bytes().filter(u8::is_ascii_digit).count() < SECOND_DIGITS
     {
         return Err(TimeError::Rounded(truncated(text)));
     }
