@@ -139,7 +139,7 @@ fn a_workload_with_the_name_of_a_metric_is_not_taken_for_it() {
     let refusal = selection
         .table(&layout("failover", &["failover=crash"]))
         .unwrap_err();
-    let advice = "'workload:failover' or 'heading:failover'";
+    let advice = "write workload:failover or heading:failover";
     assert!(refusal.to_string().contains(advice), "{refusal}");
 }
 
@@ -151,7 +151,7 @@ fn a_value_of_two_settings_needs_the_name_of_one() {
     fs::write(&file, rows).unwrap();
     let ambiguous = error(&query(&file), &["yes=on"]);
     assert!(
-        ambiguous.contains("'cache:yes' or 'mode:yes'"),
+        ambiguous.contains("write cache:yes or mode:yes"),
         "{ambiguous}"
     );
     let table = text(&query(&file), &layout("p50", &["cache:yes=on", "n=1=k=2"]));

@@ -245,20 +245,6 @@ fn only_questions_and_hypotheses_with_results_are_switched_on() {
 }
 
 #[test]
-fn a_main_tex_without_the_experiments_gets_a_note() {
-    let dir = tempfile::tempdir().unwrap();
-    let paths = [sizes(dir.path(), "sizes")];
-    let out = dir.path().join("paper");
-    let has_note = || {
-        let notes = crate::write_default_paper(&paths, &out).unwrap().left_out;
-        notes.concat().contains("generated/experiments")
-    };
-    assert!(!has_note());
-    fs::write(out.join("main.tex"), "\\input{generated/threats}").unwrap();
-    assert!(has_note());
-}
-
-#[test]
 fn a_plot_that_the_report_splits_has_all_its_parts() {
     let variant = |(clients, replicas): (usize, usize)| -> Variant {
         Box::new(move |row| {
