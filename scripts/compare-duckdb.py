@@ -58,10 +58,11 @@ def duckdb(query: str) -> list[str]:
 
 def seconds_and_mib(command: list[str]) -> tuple[float, float]:
     began = time.perf_counter()
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
+    with tempfile.TemporaryFile("w+") as output, subprocess.Popen(command, stdout=output, stderr=output) as process:
         _, status, usage = os.wait4(process.pid, 0)
-    if status != 0:
-        sys.exit(f"{command[0]} has failed")
+        if status != 0:
+            output.seek(0)
+            sys.exit(f"{command[0]} has failed: {output.read()}")
     return time.perf_counter() - began, usage.ru_maxrss / 1024
 
 
