@@ -84,7 +84,8 @@ async fn a_second_generator_follows_the_new_replicas_too() {
 #[tokio::test]
 #[ignore = "needs idle processors: CI runs it"]
 async fn when_idle_an_almost_empty_log_joins_without_our_pauses() {
-    let _slot = slot().await;
+    // The clusters of other tests would delay the new replica.
+    let _slots = all_slots().await;
     // A paused replica does not respond to the search for the leader.
     for pause in ["", "--fault at=100ms,action=pause,to=follower"] {
         let dir = TempDir::new().expect("a directory");
