@@ -1,12 +1,14 @@
 //! Reads the cells of a file as texts, within limits.
 
+use std::slice::from_ref;
+
 use crate::choices::Choices;
 use crate::column::Column;
 use crate::error::Refusal;
 use crate::files::{Line, Source};
 use crate::names::unit;
-use crate::rows::{Skip, Skipped};
-use crate::{long_form, totals};
+use crate::rows::{Row, Skip, Skipped};
+use crate::{long_form, passes, totals};
 
 /// The row limit. All rows stay in memory.
 const MAX_ROWS: usize = 10_000;
@@ -56,7 +58,8 @@ pub(crate) fn read(
     let mut bytes = 0;
     for source in sources {
         let first_row = rows;
-        source.for_each_row(Skip::Comments, &mut cells.skipped, |row, line| {
+        source.announce_passes(1);
+        let mut add = |row: &Row<'_>, line: &Line| {
             for (at, column) in cells.columns.iter_mut().enumerate() {
                 let text = row.cell(at);
                 column.push(text, line);
@@ -67,7 +70,13 @@ pub(crate) fn read(
             }
             rows += 1;
             check_size(cells.columns.len(), rows)
-        })?;
+        };
+        passes::read(
+            from_ref(source),
+            |_| Skip::Comments,
+            &mut cells.skipped,
+            &mut [&mut |rows, ()| rows.visit(&mut add)],
+        )?;
         totals::remove(&mut cells, first_row, value_position.is_some(), choices);
         rows = cells.columns[0].texts.len();
     }

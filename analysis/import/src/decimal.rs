@@ -21,61 +21,17 @@ pub(crate) struct MarkEvidence {
     has_point: bool,
 }
 
-/// The first cell of each kind in a part of a file. They add the same evidence as all its cells.
-#[derive(Clone, Default)]
-pub(crate) struct MarkSamples(Vec<MarkSample>);
-
-#[derive(Clone)]
-struct MarkSample {
-    cell: String,
-    /// The numbers of its points and of its commas.
-    marks: (usize, usize),
-    required: DecimalMark,
-}
-
-impl MarkSamples {
-    #[inline]
-    pub(crate) fn add(&mut self, cell: &str) {
-        let marks = cell.bytes().fold((0, 0), |(points, commas), byte| {
-            (
-                points + usize::from(byte == b'.'),
-                commas + usize::from(byte == b','),
-            )
-        });
-        if marks == (0, 0) || !cell.starts_with(|first: char| first.is_ascii_digit()) {
-            return;
-        }
-        let marks = (marks.0.min(2), marks.1.min(2));
-        let mut alike = self.0.iter().filter(|sample| sample.marks == marks);
-        // A single mark can only show itself.
-        if marks.0 + marks.1 == 1 && alike.clone().any(|sample| sample.required.is_some()) {
-            return;
-        }
-        let required = required_mark(without_unit(cell));
-        if alike.all(|sample| sample.required != required) {
-            let cell = cell.to_owned();
-            self.0.push(MarkSample {
-                cell,
-                marks,
-                required,
-            });
-        }
-    }
-}
-
 impl MarkEvidence {
-    pub(crate) fn add_samples(&mut self, samples: &MarkSamples) {
-        samples.0.iter().for_each(|sample| self.add(&sample.cell));
-    }
-
-    fn add(&mut self, cell: &str) {
+    pub(crate) fn add(&mut self, cell: &str) {
         // A failure placeholder, such as `-1.0` or `Timed out.`, is the same in every locale.
         if !cell.starts_with(|first: char| first.is_ascii_digit()) {
             return;
         }
-        let has_point = cell.as_bytes().contains(&b'.');
-        let has_comma = cell.as_bytes().contains(&b',');
+        let (has_point, has_comma) = cell.bytes().fold((false, false), |(point, comma), byte| {
+            (point | (byte == b'.'), comma | (byte == b','))
+        });
         self.has_point |= has_point;
+        // Parse only cells that could add evidence, which few cells of a long log do.
         if has_point && !self.needs_point || has_comma && !self.needs_comma {
             let mark = required_mark(without_unit(cell));
             self.needs_point |= mark == Some('.');

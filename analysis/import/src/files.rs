@@ -10,7 +10,9 @@ use std::sync::Arc;
 
 use rayon::prelude::*;
 use telegraft_formats::csv_reader::number::DecimalMark;
-use telegraft_formats::csv_reader::{self, Failure, HeaderScore, Layout, normal_name};
+use telegraft_formats::csv_reader::{self, Failure, Header, HeaderScore, Splitter, normal_name};
+use telegraft_formats::encoding::decoder;
+use telegraft_formats::progress::Progress;
 use telegraft_formats::workload::printable;
 use telegraft_formats::workload::trace::other_format::{OtherFormat, START_BYTES};
 
@@ -75,18 +77,21 @@ pub(crate) struct Source<'a> {
     pub(crate) positions: Vec<usize>,
     /// One for each of all columns.
     pub(crate) origins: Vec<Origin>,
-    pub(crate) layout: Layout,
+    pub(crate) header: Header,
     pub(crate) remarks: RemarkFinder,
-    /// The size of the parts in which a request log is read.
-    pub(crate) part_bytes: usize,
+    /// The size of the blocks in which it is read.
+    pub(crate) block_bytes: usize,
+    /// That of all files together.
+    progress: Progress,
 }
 
 /// Reads the headers. Returns the files, and the columns that any of them or their paths have.
 pub(crate) fn open<'a>(
     paths: &'a [PathBuf],
     choices: &'a Choices,
-    part_bytes: usize,
+    block_bytes: usize,
 ) -> Result<(Vec<Source<'a>>, Vec<Column>), Refusal> {
+    let progress = Progress::new(0);
     let mut sources = Vec::new();
     let mut columns = Vec::new();
     let mut seen = HashSet::new();
@@ -106,13 +111,12 @@ pub(crate) fn open<'a>(
                 return Err(Refusal::DuplicateFile(path.clone()));
             }
         }
-        let (header_line, layout) = opened?;
-        let header = layout.names();
-        if is_data(header, choices) {
+        let (header_line, mut header) = opened?;
+        if is_data(&header.names, choices) {
             return Err(Refusal::NoHeader(header_line));
         }
         let mut positions = Vec::new();
-        for (name, nth) in header.iter().zip(1..) {
+        for (name, nth) in header.names.iter().zip(1..) {
             // A column without a name gets one, so that messages and `--columns` can refer to it.
             let name = if name.is_empty() {
                 format!("{UNNAMED}{nth}")
@@ -128,16 +132,22 @@ pub(crate) fn open<'a>(
             }
             positions.push(position);
         }
+        let is_comma_separated = header.separator == b',';
+        // A single column shows no separator, so `10,29` is one field.
+        if choices.decimal == Some(',') && header.width == 1 {
+            header.separator = b';';
+        }
         sources.push(Source {
             path,
             choices,
-            is_comma_separated: layout.separator == b',',
-            remarks: RemarkFinder::new(header, &positions, choices),
+            is_comma_separated,
+            remarks: RemarkFinder::new(&header.names, &positions, choices),
             header_line,
             positions,
             origins: Vec::new(),
-            layout,
-            part_bytes,
+            header,
+            block_bytes,
+            progress: progress.clone(),
         });
     }
     let chosen_names = choices.names.iter().map(|(_, name)| name);
@@ -185,7 +195,7 @@ fn read_header(
     paths: &[PathBuf],
     source: usize,
     choices: &Choices,
-) -> Result<(Line, Layout), Refusal> {
+) -> Result<(Line, Header), Refusal> {
     let path = &paths[source];
     let line = |number| Line {
         number,
@@ -207,16 +217,9 @@ fn read_header(
         Some(OtherFormat::Zip) => return Err(Refusal::Zip(path.to_owned())),
         _ => {}
     }
-    match csv_reader::open_by(Cursor::new(start).chain(input), &|cells| {
-        header_score(cells, choices)
-    }) {
-        Ok(mut file) => {
-            if choices.decimal == Some(',') {
-                file.keep_commas_in_single_column();
-            }
-            let (number, _) = file.header();
-            Ok((line(number), file.into_layout()))
-        }
+    let text = decoder(Cursor::new(start).chain(input));
+    match csv_reader::find_header(text, &|cells| header_score(cells, choices)) {
+        Ok(header) => Ok((line(header.line), header)),
         Err(Failure::Io(error)) => Err(unreadable(error)),
         Err(Failure::Line(number, cause)) => Err(Refusal::Line(line(number), cause)),
     }
@@ -281,9 +284,18 @@ impl Source<'_> {
         }
     }
 
-    /// Opens the file again.
-    pub(crate) fn open(&self) -> Result<File, Refusal> {
-        File::open(self.path).map_err(|error| self.unreadable(error))
+    /// Adds this many passes over the file to the length of the progress bar.
+    pub(crate) fn announce_passes(&self, passes: u64) {
+        let bytes = self.path.metadata().map_or(0, |metadata| metadata.len());
+        self.progress.extend(passes * bytes);
+    }
+
+    /// Opens the file for a pass.
+    pub(crate) fn open(&self) -> Result<Splitter<Box<dyn Read + Send>>, Refusal> {
+        let file = File::open(self.path).map_err(|error| self.unreadable(error))?;
+        Ok(self
+            .header
+            .split(Box::new(decoder(self.progress.count(file)))))
     }
 
     pub(crate) fn unreadable(&self, error: io::Error) -> Refusal {

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use rayon::prelude::*;
 use rustc_hash::FxHashMap;
 use telegraft_formats::csv_reader::number::DecimalMark;
-use telegraft_formats::progress::Progress;
 
 use crate::column::{Basis, Column, positions};
 use crate::decimal::MarkEvidence;
@@ -17,9 +16,9 @@ use crate::failures::RowCounts;
 use crate::files::{Line, Source};
 use crate::latencies::{Latencies, PERCENTILES, statistic};
 use crate::names::{Meaning, is_missing};
-use crate::passes::{self, Collector};
-use crate::rows::{Row, Skip};
-use crate::starts::{StartBatch, StartColumns, Starts};
+use crate::passes;
+use crate::rows::{Row, Rows, Skipped};
+use crate::starts::Starts;
 use crate::survey::Survey;
 use crate::{MAX_CONFIGURATIONS, meanings};
 
@@ -62,158 +61,91 @@ impl Group {
     }
 }
 
-/// Collects the rows of the second pass.
-struct Sorter<'s> {
-    survey: &'s Survey,
-    /// The columns, without cells.
+/// What the earlier stages have found out about a row.
+pub(crate) struct SortedRequest {
+    /// The position of its group.
+    pub(crate) group: usize,
+    /// The longest of its latencies.
+    pub(crate) latency_ms: f64,
+}
+
+/// The stage that finds the group of each row.
+struct Labels {
+    /// The output columns, with one row for each group.
     columns: Vec<Column>,
     /// Whether a column has the same value in all requests of a group.
     is_constant_in_group: Vec<bool>,
     setting_positions: Vec<usize>,
-    latency_positions: Vec<usize>,
-    /// The decimal mark of each column in each file.
-    decimal_marks: Vec<Vec<DecimalMark>>,
-    starts: Option<StartColumns>,
-}
-
-/// The requests that a thread has read since its last merge.
-#[derive(Default)]
-struct Batch {
+    group_by_key: FxHashMap<Vec<u8>, usize>,
     /// The labels of the current row. The buffer is reused.
     key: Vec<u8>,
-    /// The groups that this thread has seen, in order.
-    groups: Vec<SeenGroup>,
-    /// The index of each key in `groups`.
-    indexes: FxHashMap<Vec<u8>, usize>,
-    /// The index of each request's group, and the number of its line.
-    requests: Vec<(usize, u64)>,
-    /// One for each latency column of each request.
-    latencies: Vec<LatencyCell>,
-    starts: StartBatch,
 }
 
-struct SeenGroup {
-    key: Vec<u8>,
-    /// The cells of its first request, where they are constant in the group.
-    cells: Vec<String>,
-    first_line: Line,
-    /// Its position in the [`Grouping`], once it is merged.
-    position: Option<usize>,
-}
-
-#[derive(Clone, Copy)]
-enum LatencyCell {
-    Ms(f64),
-    /// A read may leave the column of the writes empty.
-    Missing,
-    /// A mark such as `-1` or `timeout`.
-    Mark,
-}
-
-/// The result of the second pass.
+/// The stage that adds the latencies of each row to its group, and the result of the pass.
 pub(crate) struct Grouping {
-    /// The output columns, with one row for each group.
     columns: Vec<Column>,
     latency_positions: Vec<usize>,
     groups: Vec<Group>,
-    group_by_key: FxHashMap<Vec<u8>, usize>,
     stored_latencies: usize,
-    pub(crate) starts: Option<Starts>,
 }
 
-impl Sorter<'_> {
-    fn decimal_marks(&self, source: &Source<'_>, evidence: &[MarkEvidence]) -> Vec<DecimalMark> {
-        let in_latencies = self.latency_positions.iter().map(|at| evidence[*at]);
-        let in_latencies = in_latencies.fold(MarkEvidence::default(), MarkEvidence::merge);
-        let mut marks: Vec<DecimalMark> = evidence
-            .iter()
-            .map(|in_column| in_column.decide(in_latencies, source))
-            .collect();
-        for &at in &self.setting_positions {
-            marks[at] = marks[at].or(source.default_mark());
-        }
-        marks
-    }
-
-    /// Returns the index of a row's group in the batch, and adds the group if it is new.
+impl Labels {
+    /// Returns the position of a row's group, and adds the group if it is new. `marks` has the decimal mark of each column.
     #[inline]
-    fn find_group(&self, batch: &mut Batch, row: &Row<'_>, line: &Line) -> Result<usize, Refusal> {
-        let marks = &self.decimal_marks[line.source];
-        batch.key.clear();
+    fn find_group(
+        &mut self,
+        row: &Row<'_>,
+        line: &Line,
+        marks: &[DecimalMark],
+    ) -> Result<usize, Refusal> {
+        self.key.clear();
         for &at in &self.setting_positions {
             let label = self.columns[at].normalized_text(row.cell(at), marks[at]);
-            batch.key.extend_from_slice(label.as_bytes());
-            batch.key.push(END_OF_LABEL);
+            self.key.extend_from_slice(label.as_bytes());
+            self.key.push(END_OF_LABEL);
         }
-        if let Some(index) = batch.indexes.get(&batch.key) {
-            return Ok(*index);
+        if let Some(group) = self.group_by_key.get(&self.key) {
+            return Ok(*group);
         }
-        let index = batch.groups.len();
-        self.check_group_count(index)?;
-        let cell = |(at, is_constant): (usize, &bool)| if *is_constant { row.cell(at) } else { "" };
-        let cells = self.is_constant_in_group.iter().enumerate().map(cell);
-        batch.indexes.insert(batch.key.clone(), index);
-        batch.groups.push(SeenGroup {
-            key: batch.key.clone(),
-            cells: cells.map(str::to_owned).collect(),
-            first_line: line.clone(),
-            position: None,
-        });
-        Ok(index)
-    }
-
-    /// Refuses a further group after this many.
-    fn check_group_count(&self, groups: usize) -> Result<(), Refusal> {
-        if groups < MAX_CONFIGURATIONS {
-            return Ok(());
+        let group = self.group_by_key.len();
+        if group == MAX_CONFIGURATIONS {
+            let names = self
+                .setting_positions
+                .iter()
+                .map(|at| self.columns[*at].name.clone());
+            return Err(Refusal::TooManyGroups(MAX_CONFIGURATIONS, names.collect()));
         }
-        let names = self
-            .setting_positions
-            .iter()
-            .map(|at| self.columns[*at].name.clone());
-        Err(Refusal::TooManyGroups(MAX_CONFIGURATIONS, names.collect()))
+        self.group_by_key.insert(self.key.clone(), group);
+        let mut line = line.clone();
+        for (at, column) in self.columns.iter_mut().enumerate() {
+            line.decimal = marks[at];
+            let text = if self.is_constant_in_group[at] {
+                row.cell(at)
+            } else {
+                ""
+            };
+            column.push(text, &line);
+        }
+        Ok(group)
     }
 }
 
-impl Collector for Sorter<'_> {
-    type Batch = Batch;
-
-    fn new_batch(&self) -> Batch {
-        Batch::default()
-    }
-
-    fn skip(&self, source: &Source<'_>) -> Skip {
-        self.survey.cells.skipped.skip_again(source)
-    }
-
-    #[inline]
-    fn add(&self, batch: &mut Batch, row: &Row<'_>, line: &Line) -> Result<(), Refusal> {
-        if line.number > self.survey.files[line.source].last_line || !self.survey.selection.has(row)
-        {
-            return Ok(());
-        }
-        let group = self.find_group(batch, row, line)?;
-        let marks = &self.decimal_marks[line.source];
-        let mut longest_ms: f64 = 0.0;
-        for &at in &self.latency_positions {
-            let cell = row.cell(at);
-            batch.latencies.push(
-                match self.columns[at].request_latency(cell, line, marks[at])? {
-                    Some(ms) => {
-                        longest_ms = longest_ms.max(ms);
-                        LatencyCell::Ms(ms)
-                    }
-                    None if is_missing(cell) => LatencyCell::Missing,
-                    None => LatencyCell::Mark,
-                },
-            );
-        }
-        batch.requests.push((group, line.number));
-        if let Some(starts) = &self.starts {
-            batch.starts.add(starts, row, longest_ms);
-        }
-        Ok(())
-    }
+/// Returns the decimal mark of each column in one file.
+fn decimal_marks(
+    columns: &[Column],
+    source: &Source<'_>,
+    evidence: &[MarkEvidence],
+) -> Vec<DecimalMark> {
+    let of_latencies = zip(columns, evidence).filter(|(column, _)| column.meaning.is_latency());
+    let in_latencies =
+        of_latencies.fold(MarkEvidence::default(), |all, (_, more)| all.merge(*more));
+    let mark = |(column, in_column): (&Column, &MarkEvidence)| {
+        let default = source
+            .default_mark()
+            .filter(|_| column.meaning.is_setting());
+        in_column.decide(in_latencies, source).or(default)
+    };
+    zip(columns, evidence).map(mark).collect()
 }
 
 impl Grouping {
@@ -222,8 +154,7 @@ impl Grouping {
         sources: &[Source<'_>],
         survey: &Survey,
         mut columns: Vec<Column>,
-        starts: Option<Starts>,
-        progress: &Progress,
+        mut starts: Option<&mut Starts>,
     ) -> Result<Grouping, Refusal> {
         let latency_positions = positions(&columns, |column| column.meaning.is_latency());
         if latency_positions.is_empty() {
@@ -235,33 +166,60 @@ impl Grouping {
             column.texts.clear();
             column.lines.clear();
         }
-        let mut sorter = Sorter {
-            survey,
+        let marks_by_file: Vec<_> = zip(sources, &survey.files)
+            .map(|(source, file)| decimal_marks(&columns, source, &file.evidence))
+            .collect();
+        let mut labels = Labels {
             columns: columns.clone(),
             is_constant_in_group,
             setting_positions: positions(&columns, |column| column.meaning.is_setting()),
-            latency_positions: latency_positions.clone(),
-            decimal_marks: Vec::new(),
-            starts: starts.as_ref().map(|starts| starts.columns.clone()),
+            group_by_key: FxHashMap::default(),
+            key: Vec::new(),
         };
-        sorter.decimal_marks = zip(sources, &survey.files)
-            .map(|(source, file)| sorter.decimal_marks(source, &file.evidence))
-            .collect();
         let mut grouping = Grouping {
             columns,
             latency_positions,
             groups: Vec::new(),
-            group_by_key: FxHashMap::default(),
             stored_latencies: 0,
-            starts,
         };
-        passes::read(sources, progress, &sorter, |batch, source, ends_file| {
-            grouping.merge(batch, source, &sorter)?;
-            if ends_file && let Some(starts) = &mut grouping.starts {
-                starts.end_file();
-            }
-            Ok(())
-        })?;
+        let mut find_groups = |rows: &mut Rows<'_>, requests: &mut Vec<SortedRequest>| {
+            let file = rows.source.header_line.source;
+            let surveyed = rows
+                .block
+                .records()
+                .rposition(|record| record.line() <= survey.files[file].last_line);
+            rows.block.truncate(surveyed.map_or(0, |last| last + 1));
+            survey.selection.apply(rows);
+            requests.clear();
+            rows.visit(|row, line| {
+                let group = labels.find_group(row, line, &marks_by_file[file])?;
+                requests.push(SortedRequest {
+                    group,
+                    latency_ms: 0.0,
+                });
+                Ok(())
+            })
+        };
+        let mut add_latencies = |rows: &mut Rows<'_>, requests: &mut Vec<SortedRequest>| {
+            let marks = &marks_by_file[rows.source.header_line.source];
+            let mut requests = requests.iter_mut();
+            rows.visit(|row, line| {
+                grouping.add(requests.next().expect("each row has one"), row, line, marks)
+            })
+        };
+        let mut add_times = |rows: &mut Rows<'_>, requests: &mut Vec<SortedRequest>| {
+            starts
+                .as_mut()
+                .map_or(Ok(()), |starts| starts.add(rows, requests))
+        };
+        let skip = |source: &Source<'_>| survey.cells.skipped.skip_again(source);
+        passes::read(
+            sources,
+            skip,
+            &mut Skipped::default(),
+            &mut [&mut find_groups, &mut add_latencies, &mut add_times],
+        )?;
+        grouping.columns = labels.columns;
         Ok(grouping)
     }
 
@@ -270,46 +228,36 @@ impl Grouping {
         self.groups.iter().map(|group| group.counts).collect()
     }
 
-    fn merge(
-        &mut self,
-        batch: &mut Batch,
-        source: &Source<'_>,
-        sorter: &Sorter<'_>,
-    ) -> Result<(), Refusal> {
-        let mut line = source.header_line.clone();
-        let latencies = batch.latencies.chunks(self.latency_positions.len());
-        for (nth, (&(index, number), cells)) in zip(&batch.requests, latencies).enumerate() {
-            let position = self.position_of(&mut batch.groups[index], sorter)?;
-            self.add_latencies(position, cells)?;
-            if let Some(starts) = &mut self.starts {
-                line.number = number;
-                starts.add(position, &batch.starts, nth, &line)?;
-            }
-        }
-        // The group of a row with a bad latency counts too.
-        if let Some(seen) = batch.groups.last_mut() {
-            self.position_of(seen, sorter)?;
-        }
-        batch.requests.clear();
-        batch.latencies.clear();
-        batch.starts.clear(self.starts.as_ref());
-        Ok(())
-    }
-
     #[inline]
-    fn add_latencies(&mut self, position: usize, cells: &[LatencyCell]) -> Result<(), Refusal> {
-        let group = &mut self.groups[position];
+    fn add(
+        &mut self,
+        request: &mut SortedRequest,
+        row: &Row<'_>,
+        line: &Line,
+        marks: &[DecimalMark],
+    ) -> Result<(), Refusal> {
+        while self.groups.len() <= request.group {
+            self.groups.push(Group {
+                counts: RowCounts::default(),
+                blank: 0,
+                latencies: vec![LatencyCells::default(); self.latency_positions.len()],
+            });
+        }
+        let group = &mut self.groups[request.group];
         let mut has_latency = false;
         let mut has_mark = false;
-        for (cell, latencies) in zip(cells, &mut group.latencies) {
-            match *cell {
-                LatencyCell::Ms(ms) => {
+        for (&at, latencies) in zip(&self.latency_positions, &mut group.latencies) {
+            let cell = row.cell(at);
+            match self.columns[at].request_latency(cell, line, marks[at])? {
+                Some(ms) => {
                     latencies.values_ms.push(ms);
                     self.stored_latencies += 1;
                     has_latency = true;
+                    request.latency_ms = request.latency_ms.max(ms);
                 }
-                LatencyCell::Missing => {}
-                LatencyCell::Mark => {
+                // A read may leave the column of the writes empty.
+                None if is_missing(cell) => {}
+                None => {
                     latencies.marks += 1;
                     has_mark = true;
                 }
@@ -322,39 +270,6 @@ impl Grouping {
             return Err(Refusal::TooManyLatencies(MAX_LATENCIES));
         }
         Ok(())
-    }
-
-    #[inline]
-    fn position_of(&mut self, seen: &mut SeenGroup, sorter: &Sorter<'_>) -> Result<usize, Refusal> {
-        match seen.position {
-            Some(position) => Ok(position),
-            None => {
-                let position = self.find_or_add(seen, sorter)?;
-                seen.cells = Vec::new();
-                Ok(*seen.position.insert(position))
-            }
-        }
-    }
-
-    fn find_or_add(&mut self, seen: &SeenGroup, sorter: &Sorter<'_>) -> Result<usize, Refusal> {
-        if let Some(position) = self.group_by_key.get(&seen.key) {
-            return Ok(*position);
-        }
-        let position = self.groups.len();
-        sorter.check_group_count(position)?;
-        self.group_by_key.insert(seen.key.clone(), position);
-        self.groups.push(Group {
-            counts: RowCounts::default(),
-            blank: 0,
-            latencies: vec![LatencyCells::default(); self.latency_positions.len()],
-        });
-        let mut line = seen.first_line.clone();
-        let marks = &sorter.decimal_marks[line.source];
-        for (column, (cell, mark)) in zip(&mut self.columns, zip(&seen.cells, marks)) {
-            line.decimal = *mark;
-            column.push(cell, &line);
-        }
-        Ok(position)
     }
 
     /// Replaces each latency column by its mean, and appends columns with its percentiles.

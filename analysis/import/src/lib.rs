@@ -9,7 +9,7 @@
 //! | `files.rs`, `paths.rs`, `path_fields.rs`, `run_names.rs` | the headers of the files, and the labels in their paths |
 //! | `rows.rs`, `remarks.rs` | the rows of the files, and the lines that are none |
 //! | `requests.rs` | a request log, in two passes |
-//! | `passes.rs` | one pass on several threads |
+//! | `passes.rs` | one pass, as a pipeline on several threads |
 //! | `survey.rs`, `value_counts.rs`, `request_labels.rs` | the first pass, and the labels that it finds |
 //! | `grouping.rs`, `latencies.rs` | the second pass, and the latencies that it keeps |
 //! | `outcome_cells.rs`, `outcome_columns.rs`, `failures.rs`, `outcome_labels.rs` | which requests failed, step by step |
@@ -147,26 +147,28 @@ impl RunTable {
     /// # Errors
     /// A column or a cell is ambiguous, or the rows are not runs.
     pub fn read(paths: &[PathBuf], choices: &Choices) -> Result<RunTable, TableError> {
-        RunTable::read_in_parts(paths, choices, passes::PART_BYTES)
+        RunTable::read_in_blocks(paths, choices, passes::BLOCK_BYTES)
     }
 
-    fn read_in_parts(
+    fn read_in_blocks(
         paths: &[PathBuf],
         choices: &Choices,
-        part_bytes: usize,
+        block_bytes: usize,
     ) -> Result<RunTable, TableError> {
-        let (sources, columns) = files::open(paths, choices, part_bytes)?;
+        let (sources, columns) = files::open(paths, choices, block_bytes)?;
         let is_jmeter_log = jmeter::is_log(&sources, &columns, choices);
         Ok(match choices.each_row {
             None | Some(RowKind::Request) if is_jmeter_log => {
                 let choices = jmeter::with_defaults(choices, &columns);
-                let (sources, columns) = files::open(paths, &choices, part_bytes)?;
+                let (sources, columns) = files::open(paths, &choices, block_bytes)?;
                 requests::read(&sources, &columns, &choices)?
             }
             Some(RowKind::Request) => {
                 let log = requests::read(&sources, &columns, choices)?;
+                // This clears the progress bar.
+                drop(sources);
                 match with_kinds_named_like_totals(choices, &log) {
-                    Some(changed) => RunTable::read_in_parts(paths, &changed, part_bytes)?,
+                    Some(changed) => RunTable::read_in_blocks(paths, &changed, block_bytes)?,
                     None => log,
                 }
             }

@@ -1,141 +1,100 @@
-//! Reads request logs on several threads, with the results and errors of one pass.
+//! One pass over the files, as a pipeline on several threads.
 //!
-//! Each thread cuts the next part off the files, and collects its rows into a batch. The batches are merged one at a time, in the order
-//! of the parts. So whatever depends on the order of the rows belongs into the merge, and the first error wins.
+//! A thread splits the next block off the files, and takes it through all stages. It locks a stage before it leaves the previous one,
+//! so no block overtakes another. Each stage therefore sees all rows in order, and no result depends on the threads.
 
-use std::sync::Mutex;
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::io::Read;
+use std::sync::{Mutex, MutexGuard};
 
-use telegraft_formats::csv_reader::{Part, Parts};
-use telegraft_formats::progress::Progress;
+use telegraft_formats::csv_reader::{Block, Splitter};
 
 use crate::error::Refusal;
-use crate::files::{Line, Source};
-use crate::rows::{Row, Skip, Skipped};
+use crate::files::Source;
+use crate::rows::{Rows, Sieve, Skip, Skipped};
 
-/// The size of a part. It fits into a core's cache, together with its batch.
-pub(crate) const PART_BYTES: usize = 256 << 10;
+/// The size of a block. It fits into a core's cache, together with the positions of its fields.
+pub(crate) const BLOCK_BYTES: usize = 128 << 10;
 
-/// What a pass does with each row, on any thread.
-pub(crate) trait Collector: Sync {
-    /// What a thread has collected from its current part. A thread keeps its batch, which may so remember its earlier parts.
-    type Batch;
+/// A step for each block. It may leave notes of the type `N` for the later stages.
+///
+/// ⚠ A stage that refuses a row must remove it and the rows after it. The later stages still see the rows before it, and their errors
+/// win. So the error is that of the first bad row.
+pub(crate) type Stage<'a, N> =
+    &'a mut (dyn FnMut(&mut Rows<'_>, &mut N) -> Result<(), Refusal> + Send);
 
-    fn new_batch(&self) -> Self::Batch;
-
-    fn skip(&self, source: &Source<'_>) -> Skip;
-
-    fn add(&self, batch: &mut Self::Batch, row: &Row<'_>, line: &Line) -> Result<(), Refusal>;
-}
-
-/// The parts of all files that no thread has taken yet.
-struct Queue<'s, S> {
+/// The text that no thread has taken yet.
+struct Input<'s> {
     sources: &'s [Source<'s>],
-    progress: &'s Progress,
-    /// The parts of the first of the `sources`, once it is open.
-    parts: Option<Parts>,
-    /// It gets the state when the newest part is merged.
-    turn: Receiver<S>,
+    /// That of the first of the `sources`, once it is open.
+    splitter: Option<Splitter<Box<dyn Read + Send>>>,
 }
 
-/// The right to merge a part, once the previous one is merged. After an error or a panic, it is dropped and not passed on.
-struct Turn<S> {
-    previous: Receiver<S>,
-    next: SyncSender<S>,
-}
-
-/// The state that the merge of each part passes on.
-struct Merged<M> {
-    merge: M,
-    skipped: Skipped,
-    file_has_rows: bool,
-}
-
-/// Reads all files. `merge` gets each batch and whether it ends its file. If a row is bad, it gets the rows before that one.
-pub(crate) fn read<C: Collector>(
+/// Takes the rows of all files through the `stages`, and adds the other lines to `skipped`.
+pub(crate) fn read<N: Default>(
     sources: &[Source<'_>],
-    progress: &Progress,
-    collector: &C,
-    merge: impl FnMut(&mut C::Batch, &Source<'_>, bool) -> Result<(), Refusal> + Send,
-) -> Result<Skipped, Refusal> {
-    let (first, turn) = sync_channel(1);
-    let merged = Merged {
-        merge,
-        skipped: Skipped::default(),
-        file_has_rows: false,
-    };
-    first.send(merged).expect("the receiver is here");
-    let queue = Mutex::new(Queue {
+    skip: impl Fn(&Source<'_>) -> Skip + Sync,
+    skipped: &mut Skipped,
+    stages: &mut [Stage<'_, N>],
+) -> Result<(), Refusal> {
+    let input = Mutex::new(Input {
         sources,
-        progress,
-        parts: None,
-        turn,
+        splitter: None,
     });
-    rayon::broadcast(|_| work(&queue, collector))
-        .into_iter()
-        .collect::<Result<(), Refusal>>()?;
-    let queue = queue.into_inner().expect("no thread has panicked");
-    Ok(queue.turn.recv().expect("all parts are merged").skipped)
-}
-
-/// Reads parts until none is left, or one has an error. Only the thread with the first error returns it.
-fn work<C: Collector, M>(queue: &Mutex<Queue<'_, Merged<M>>>, collector: &C) -> Result<(), Refusal>
-where
-    M: FnMut(&mut C::Batch, &Source<'_>, bool) -> Result<(), Refusal>,
-{
-    let mut part = Part::default();
-    let mut batch = collector.new_batch();
-    loop {
-        let mut locked = queue.lock().expect("no thread has panicked");
-        let Some((source, cut, turn)) = locked.take(&mut part) else {
-            return Ok(());
-        };
-        drop(locked);
-        let mut skipped = Skipped::default();
-        let has_rows = cut.and_then(|()| {
-            let rows = source.layout.rows_of(&part);
-            let add = |row: &Row<'_>, line: &Line| collector.add(&mut batch, row, line);
-            source.read_rows(rows, collector.skip(source), &mut skipped, add)
-        });
-        let Ok(mut merged) = turn.previous.recv() else {
-            return Ok(());
-        };
-        merged.skipped.append(skipped)?;
-        (merged.merge)(&mut batch, source, part.is_last)?;
-        merged.file_has_rows |= has_rows?;
-        if part.is_last {
-            source.check_has_rows(std::mem::take(&mut merged.file_has_rows))?;
+    let sieve = Mutex::new(Sieve::new(skipped));
+    let stages: Vec<_> = stages.iter_mut().map(Mutex::new).collect();
+    let outcome = Mutex::new(Ok(()));
+    rayon::broadcast(|_| {
+        let (mut block, mut notes) = (Block::default(), N::default());
+        while lock(&outcome).is_ok() {
+            let mut input = lock(&input);
+            let Some(source) = input.sources.first() else {
+                return;
+            };
+            let mut result = input.split(source, &mut block);
+            let mut rows = Rows {
+                source,
+                block: &mut block,
+            };
+            let mut sieve = pass_on(input, &sieve);
+            result = sieve.sift(&mut rows, skip(source)).and(result);
+            let mut stage = pass_on(sieve, &stages[0]);
+            result = stage(&mut rows, &mut notes).and(result);
+            for next in &stages[1..] {
+                stage = pass_on(stage, next);
+                result = stage(&mut rows, &mut notes).and(result);
+            }
+            let mut outcome = pass_on(stage, &outcome);
+            if outcome.is_ok() {
+                *outcome = result;
+            }
         }
-        // The thread of the next part keeps its receiver, unless it has panicked.
-        turn.next.send(merged).ok();
-    }
+    });
+    outcome.into_inner().expect("no stage has panicked")
 }
 
-impl<'s, S> Queue<'s, S> {
-    /// Cuts the next part into `part`. Returns its file, whether that could be read, and its turn.
-    fn take(&mut self, part: &mut Part) -> Option<(&'s Source<'s>, Result<(), Refusal>, Turn<S>)> {
-        let source = self.sources.first()?;
-        let cut = self.cut(source, part);
-        if cut.is_ok() && part.is_last {
+fn lock<T>(stage: &Mutex<T>) -> MutexGuard<'_, T> {
+    stage.lock().expect("no stage has panicked")
+}
+
+/// Locks the `next` stage, and only then leaves the previous one.
+fn pass_on<'m, P, T>(_previous: MutexGuard<'_, P>, next: &'m Mutex<T>) -> MutexGuard<'m, T> {
+    lock(next)
+}
+
+impl Input<'_> {
+    fn split(&mut self, source: &Source<'_>, block: &mut Block) -> Result<(), Refusal> {
+        // After an error, the block must be empty and end no file.
+        block.truncate(0);
+        block.is_last = false;
+        let splitter = match &mut self.splitter {
+            Some(splitter) => splitter,
+            None => self.splitter.insert(source.open()?),
+        };
+        let read = splitter.read(block, source.block_bytes);
+        if block.is_last {
             self.sources = &self.sources[1..];
-            self.parts = None;
+            self.splitter = None;
         }
-        let (next, turn) = sync_channel(1);
-        let previous = std::mem::replace(&mut self.turn, turn);
-        Some((source, cut, Turn { previous, next }))
-    }
-
-    fn cut(&mut self, source: &Source<'_>, part: &mut Part) -> Result<(), Refusal> {
-        let unreadable = |error| source.unreadable(error);
-        let parts = match &mut self.parts {
-            Some(parts) => parts,
-            None => self.parts.insert(
-                source
-                    .layout
-                    .parts(self.progress.count(source.open()?))
-                    .map_err(unreadable)?,
-            ),
-        };
-        parts.cut(part, source.part_bytes).map_err(unreadable)
+        read.map_err(|error| source.unreadable(error))
     }
 }

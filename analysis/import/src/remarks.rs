@@ -65,7 +65,7 @@ impl RemarkFinder {
     ) -> bool {
         let mut in_file = source.positions.iter().map(|at| row.cell(*at));
         let first = in_file.next().unwrap_or_default();
-        let is_header = matches!(source.layout.names(), [name, others @ ..] if first == name && in_file.clone().eq(others));
+        let is_header = matches!(&source.header.names[..], [name, others @ ..] if first == name && in_file.clone().eq(others));
         // `put,` is a request without a latency.
         let is_request = source.choices.each_row == Some(RowKind::Request)
             && matches!(width, Ok(()) | Err(Cause::HalfWritten))

@@ -5,8 +5,6 @@
 use std::mem::take;
 use std::sync::Arc;
 
-use telegraft_formats::progress::Progress;
-
 use crate::aggregates::{Aggregate, ReducedLog};
 use crate::choices::Choices;
 use crate::column::Column;
@@ -62,18 +60,14 @@ pub(crate) fn read(
     columns: &[Column],
     choices: &Choices,
 ) -> Result<RunTable, Refusal> {
-    let sizes = sources
-        .iter()
-        .filter_map(|source| source.path.metadata().ok());
-    let bytes: u64 = sizes.map(|metadata| metadata.len()).sum();
-    let progress = Progress::new(2 * bytes);
-    let mut survey = Survey::read(sources, columns, choices, None, &progress)?;
+    sources.iter().for_each(|source| source.announce_passes(2));
+    let mut survey = Survey::read(sources, columns, choices, None)?;
     if let Some(rows) = MetricRows::find(&survey.cells.columns, choices) {
         let metric = rows
             .selected(choices)
             .ok_or_else(|| rows.refusal(sources, choices))?;
-        progress.extend(bytes);
-        survey = Survey::read(sources, columns, choices, Some(metric), &progress)?;
+        sources.iter().for_each(|source| source.announce_passes(1));
+        survey = Survey::read(sources, columns, choices, Some(metric))?;
     }
     meanings::assign(&mut survey.cells, choices)?;
     let mut columns = take(&mut survey.cells.columns);
@@ -90,9 +84,9 @@ pub(crate) fn read(
         None => find_doubtful_label(&columns),
     };
 
-    let starts = Starts::find(&mut columns, sources, &survey, choices)?;
-    let mut grouping = Grouping::read(sources, &survey, columns, starts, &progress)?;
-    let (times, time_error) = match grouping.starts.take().map(|starts| starts.times) {
+    let mut starts = Starts::find(&mut columns, sources, &survey, choices)?;
+    let grouping = Grouping::read(sources, &survey, columns, starts.as_mut())?;
+    let (times, time_error) = match starts.map(|starts| starts.times) {
         Some(Ok(times)) => (Some(times), None),
         Some(Err(refusal)) => (None, Some(Arc::new(refusal.into()))),
         None => (None, None),

@@ -1,9 +1,9 @@
 //! The rows of a file, with a cell for each column of all files, and the lines that are skipped.
 
 use std::collections::BTreeMap;
-use std::io::Read;
+use std::mem::take;
 
-use telegraft_formats::csv_reader::{Cause, CsvFile, RawRow};
+use telegraft_formats::csv_reader::{Block, Cause, Record};
 
 use crate::error::Refusal;
 use crate::files::{Line, Source};
@@ -41,11 +41,24 @@ pub(crate) enum Origin {
 /// A row with a cell for each column. A long log is read faster if only the needed cells are cut
 /// out.
 pub(crate) struct Row<'r> {
-    fields: RawRow<'r>,
+    fields: Record<'r>,
     origins: &'r [Origin],
 }
 
 impl<'r> Row<'r> {
+    pub(crate) fn line(&self, source: &Source<'_>) -> Line {
+        let mut line = source.header_line.clone();
+        self.locate(&mut line);
+        line
+    }
+
+    /// Moves a line of the same file to this row.
+    #[inline(always)]
+    fn locate(&self, line: &mut Line) {
+        line.number = self.fields.line();
+        line.lacks_line_break = self.fields.lacks_line_break();
+    }
+
     /// Returns a cell with the white space around it. That is faster, and enough for a first test.
     #[inline(always)]
     pub(crate) fn untrimmed(&self, column: usize) -> &'r [u8] {
@@ -64,80 +77,107 @@ impl<'r> Row<'r> {
     }
 }
 
-impl Source<'_> {
-    /// Calls `visit` for each row of data, on this thread.
-    pub(crate) fn for_each_row(
-        &self,
-        skip: Skip,
-        skipped: &mut Skipped,
-        visit: impl FnMut(&Row<'_>, &Line) -> Result<(), Refusal>,
-    ) -> Result<(), Refusal> {
-        let file = self.layout.rows(self.open()?);
-        let file = file.map_err(|error| self.unreadable(error))?;
-        self.check_has_rows(self.read_rows(file, skip, skipped, visit)?)
+/// The rows of one block of a file.
+pub(crate) struct Rows<'b> {
+    pub(crate) source: &'b Source<'b>,
+    pub(crate) block: &'b mut Block,
+}
+
+impl Rows<'_> {
+    #[inline]
+    pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = Row<'_>> {
+        let origins = &self.source.origins[..];
+        self.block
+            .records()
+            .map(move |fields| Row { fields, origins })
     }
 
-    /// Refuses one of several files if it has no rows.
-    pub(crate) fn check_has_rows(&self, has_rows: bool) -> Result<(), Refusal> {
-        if has_rows || self.is_only_file() {
-            Ok(())
-        } else {
-            Err(Refusal::EmptyFile(self.path.to_owned()))
-        }
+    /// Keeps only some rows.
+    pub(crate) fn retain(&mut self, mut is_kept: impl FnMut(&Row<'_>) -> bool) {
+        let origins = &self.source.origins[..];
+        self.block
+            .retain(|fields| is_kept(&Row { fields, origins }));
     }
 
-    /// Calls `visit` for each row of data in the `file`, or in a part of it. Returns whether there was one.
-    pub(crate) fn read_rows(
-        &self,
-        mut file: CsvFile<impl Read>,
-        skip: Skip,
-        skipped: &mut Skipped,
+    /// Calls `visit` for each row. Removes the row that it refuses, and the rows after it.
+    #[inline]
+    pub(crate) fn visit(
+        &mut self,
         mut visit: impl FnMut(&Row<'_>, &Line) -> Result<(), Refusal>,
-    ) -> Result<bool, Refusal> {
-        let mut line = self.header_line.clone();
-        let remarks = &self.remarks;
-        let mut has_rows = false;
-        while let Some((number, row)) = file.next_row().map_err(|error| self.unreadable(error))? {
-            line.number = number;
-            let row = match row {
-                Ok(row) => row,
-                Err(cause) => {
-                    skipped.add_if_cut_off(&line, cause)?;
-                    continue;
-                }
-            };
-            line.lacks_line_break = row.lacks_line_break();
-            let width = row.check_width();
-            let row = Row {
-                fields: row,
-                origins: &self.origins,
-            };
-            // A comment may have been appended since the first pass.
-            let skip = match width {
-                Ok(()) if skip == Skip::Nothing => skip,
-                _ if remarks.is_jmeter_request(&row) => Skip::Nothing,
-                Ok(()) => skip,
-                Err(_) => Skip::CommentsAndTotals,
-            };
-            let is_comment = skip != Skip::Nothing && remarks.is_comment(self, &row, &width);
-            let total_position = match skip {
-                Skip::CommentsAndTotals if !is_comment => remarks.total_position(&row),
-                _ => None,
-            };
-            if let Some(position) = total_position {
-                *skipped.totals_by_column.entry(position).or_default() += 1;
-            }
-            if is_comment || total_position.is_some() {
-                skipped.remarks.push(line.clone());
-                skipped.check_size()?;
-            } else if let Err(cause) = width {
-                skipped.add_if_cut_off(&line, cause)?;
-            } else {
-                visit(&row, &line)?;
-                has_rows = true;
-            }
+    ) -> Result<(), Refusal> {
+        let mut line = self.source.header_line.clone();
+        let mut visited = 0;
+        let result = self.iter().try_for_each(|row| {
+            row.locate(&mut line);
+            visit(&row, &line).inspect(|()| visited += 1)
+        });
+        self.block.truncate(visited);
+        result
+    }
+}
+
+/// Removes the lines that are no rows of data from each block.
+pub(crate) struct Sieve<'s> {
+    skipped: &'s mut Skipped,
+    /// Whether the current file has a row so far.
+    has_rows: bool,
+}
+
+impl<'s> Sieve<'s> {
+    pub(crate) fn new(skipped: &'s mut Skipped) -> Self {
+        Sieve {
+            skipped,
+            has_rows: false,
         }
-        Ok(has_rows)
+    }
+
+    pub(crate) fn sift(&mut self, rows: &mut Rows<'_>, skip: Skip) -> Result<(), Refusal> {
+        let source = rows.source;
+        let mut result = Ok(());
+        rows.retain(|row| {
+            let is_candidate = result.is_ok() && source.header.is_row(row.fields);
+            is_candidate
+                && self.is_data(source, row, skip).unwrap_or_else(|refusal| {
+                    result = Err(refusal);
+                    false
+                })
+        });
+        self.has_rows |= rows.iter().next().is_some();
+        if rows.block.is_last && !take(&mut self.has_rows) && !source.is_only_file() {
+            return result.and(Err(Refusal::EmptyFile(source.path.to_owned())));
+        }
+        result
+    }
+
+    #[inline(always)]
+    fn is_data(&mut self, source: &Source<'_>, row: &Row<'_>, skip: Skip) -> Result<bool, Refusal> {
+        if let Some(cause) = row.fields.error() {
+            self.skipped
+                .add_if_cut_off(row.line(source), cause.clone())?;
+            return Ok(false);
+        }
+        let remarks = &source.remarks;
+        let width = source.header.check_width(row.fields);
+        // A comment may have been appended since the first pass.
+        let skip = match width {
+            Ok(()) if skip == Skip::Nothing => return Ok(true),
+            _ if remarks.is_jmeter_request(row) => Skip::Nothing,
+            Ok(()) => skip,
+            Err(_) => Skip::CommentsAndTotals,
+        };
+        if skip != Skip::Nothing && remarks.is_comment(source, row, &width) {
+            self.skipped.add_remark(row.line(source))?;
+        } else if skip == Skip::CommentsAndTotals
+            && let Some(position) = remarks.total_position(row)
+        {
+            *self.skipped.totals_by_column.entry(position).or_default() += 1;
+            self.skipped.add_remark(row.line(source))?;
+        } else if let Err(cause) = width {
+            self.skipped.add_if_cut_off(row.line(source), cause)?;
+        } else {
+            return Ok(true);
+        }
+        Ok(false)
     }
 }
 
@@ -151,33 +191,24 @@ impl Skipped {
         }
     }
 
-    /// Adds the lines of a later part.
-    pub(crate) fn append(&mut self, later: Skipped) -> Result<(), Refusal> {
-        self.remarks.extend(later.remarks);
-        self.cut_off.extend(later.cut_off);
-        for (position, count) in later.totals_by_column {
-            *self.totals_by_column.entry(position).or_default() += count;
+    fn add_remark(&mut self, line: Line) -> Result<(), Refusal> {
+        if self.remarks.len() == MAX_SKIPPED {
+            return Err(Refusal::TooManySkipped(MAX_SKIPPED, line));
         }
-        self.check_size()
-    }
-
-    fn check_size(&self) -> Result<(), Refusal> {
-        match self.remarks.get(MAX_SKIPPED) {
-            Some(line) => Err(Refusal::TooManySkipped(MAX_SKIPPED, line.clone())),
-            None => Ok(()),
-        }
+        self.remarks.push(line);
+        Ok(())
     }
 
     /// Skips a last line that is cut off, and refuses any other bad line.
-    fn add_if_cut_off(&mut self, line: &Line, cause: Cause) -> Result<(), Refusal> {
+    fn add_if_cut_off(&mut self, line: Line, cause: Cause) -> Result<(), Refusal> {
         match cause {
             Cause::HalfWritten => {
-                self.cut_off.push(line.clone());
+                self.cut_off.push(line);
                 Ok(())
             }
-            Cause::Fields { found: 2, named: 1 } => Err(Refusal::SplitNumber(line.clone(), cause)),
-            Cause::Fields { .. } => Err(Refusal::Width(line.clone(), cause)),
-            _ => Err(Refusal::Line(line.clone(), cause)),
+            Cause::Fields { found: 2, named: 1 } => Err(Refusal::SplitNumber(line, cause)),
+            Cause::Fields { .. } => Err(Refusal::Width(line, cause)),
+            _ => Err(Refusal::Line(line, cause)),
         }
     }
 }

@@ -1,16 +1,19 @@
 //! Decides whether a log has the start or the end of each request.
 
+use std::slice::from_ref;
+
 use telegraft_formats::csv_reader::number::real;
 use telegraft_formats::workload::trace::start_times::StartTimes;
 
 use crate::choices::Choices;
 use crate::column::Column;
 use crate::error::Refusal;
-use crate::files::Source;
+use crate::files::{Line, Source};
 use crate::grouping::MAX_LATENCIES;
 use crate::k6;
 use crate::names::list_contains;
-use crate::rows::Skipped;
+use crate::passes;
+use crate::rows::{Row, Skipped};
 use crate::span::SECOND_NS;
 use crate::survey::Survey;
 
@@ -106,8 +109,7 @@ impl Sessions {
         let mut handshakes_by_metric = K6_CONNECTION_STARTS.map(|_| Vec::new());
         let mut stamps_ns = Vec::new();
         let mut implied_starts_ns = Vec::new();
-        let skip = survey.cells.skipped.skip_again(source);
-        source.for_each_row(skip, &mut Skipped::default(), |row, _| {
+        let mut add = |row: &Row<'_>, _: &Line| {
             let metric = row.cell(layout.metric);
             let times = match K6_CONNECTION_STARTS.iter().position(|name| *name == metric) {
                 Some(nth) => &mut handshakes_by_metric[nth],
@@ -129,7 +131,15 @@ impl Sessions {
                 implied_starts_ns.push(time_ns.saturating_sub((duration_ms * 1e6) as u64));
             }
             Ok(())
-        })?;
+        };
+        source.announce_passes(1);
+        let skip = |source: &Source<'_>| survey.cells.skipped.skip_again(source);
+        passes::read(
+            from_ref(source),
+            skip,
+            &mut Skipped::default(),
+            &mut [&mut |rows, ()| rows.visit(&mut add)],
+        )?;
         // Each handshake has a row of both metrics, unless the user has removed one of them.
         let handshakes = handshakes_by_metric.into_iter().max_by_key(Vec::len);
         let mut handshakes_ns = handshakes.unwrap_or_default();

@@ -4,16 +4,17 @@ use std::hash::Hasher;
 
 use rustc_hash::FxHasher;
 use telegraft_formats::csv_reader::number::real;
-use telegraft_formats::workload::trace::start_times::{StartTimes, TimeParser};
+use telegraft_formats::workload::trace::start_times::StartTimes;
 
 use crate::MAX_CONFIGURATIONS;
 use crate::choices::Choices;
 use crate::column::{Basis, Column};
 use crate::error::Refusal;
 use crate::files::{Line, Source};
+use crate::grouping::SortedRequest;
 use crate::jmeter;
 use crate::names::{Meaning, Unit};
-use crate::rows::Row;
+use crate::rows::{Row, Rows};
 use crate::span::Span;
 use crate::stamps::{self, Stamp};
 use crate::survey::Survey;
@@ -22,41 +23,14 @@ use crate::timeline::{Request, Timeline};
 /// Names of trials that often count requests instead.
 const COUNTERS: &str = "iteration sample attempt try";
 
-/// The columns that say when each request was in flight.
-#[derive(Clone)]
-pub(crate) struct StartColumns {
+/// The column with the time of each request, and what it has shown so far.
+pub(crate) struct Starts {
     position: usize,
+    name: String,
+    has_ends: bool,
     /// The position of JMeter's `elapsed`, if the user has chosen another latency.
     elapsed_position: Option<usize>,
     trial_positions: Vec<usize>,
-}
-
-/// The times that a thread has read since its last merge.
-#[derive(Default)]
-pub(crate) struct StartBatch {
-    parser: TimeParser,
-    requests: Vec<TimedRequest>,
-    /// Whether a bad time has cost the throughput already.
-    is_unused: bool,
-}
-
-struct TimedRequest {
-    logged: LoggedTime,
-    latency_ns: u64,
-    trial: Option<u64>,
-}
-
-enum LoggedTime {
-    Ns(u64),
-    /// A cell that the merge must check against the first time: a bad one, or one with a new clock or date.
-    Text(Box<str>),
-}
-
-/// The column with the time of each request, and what it has shown so far.
-pub(crate) struct Starts {
-    pub(crate) columns: StartColumns,
-    name: String,
-    has_ends: bool,
     /// If the user has not named the column, a bad time only costs the throughput.
     is_default: bool,
     reader: StartTimes,
@@ -117,8 +91,10 @@ impl Starts {
         columns[position].has_ends = stamp == Stamp::End;
         let column = &columns[position];
         let file_count = survey.files.len();
-        let start_columns = StartColumns {
+        Ok(Some(Starts {
             position,
+            name: column.name.clone(),
+            has_ends: column.has_ends,
             elapsed_position: columns.iter().position(|column| {
                 choices.is_for_jmeter
                     && jmeter::is_elapsed(&column.name)
@@ -127,11 +103,6 @@ impl Starts {
             trial_positions: (0..columns.len())
                 .filter(|at| names_trials(&columns[*at], &survey.tallies[*at].counts))
                 .collect(),
-        };
-        Ok(Some(Starts {
-            columns: start_columns,
-            name: column.name.clone(),
-            has_ends: column.has_ends,
             is_default: choices.is_default(&column.name),
             reader: StartTimes::default(),
             times: Ok(Times {
@@ -144,16 +115,19 @@ impl Starts {
         }))
     }
 
-    /// Adds the request at `nth` in a batch.
-    #[inline]
+    /// Adds the rows of a block.
     pub(crate) fn add(
         &mut self,
-        group_index: usize,
-        batch: &StartBatch,
-        nth: usize,
-        line: &Line,
+        rows: &mut Rows<'_>,
+        requests: &[SortedRequest],
     ) -> Result<(), Refusal> {
-        match self.try_add(group_index, batch, nth, line) {
+        let mut requests = requests.iter();
+        let added = rows
+            .visit(|row, line| self.add_row(requests.next().expect("each row has one"), row, line));
+        if rows.block.is_last {
+            self.end_file();
+        }
+        match added {
             Err(refusal) if self.is_default => self.times = Err(refusal),
             other => other?,
         }
@@ -161,30 +135,26 @@ impl Starts {
     }
 
     #[inline]
-    fn try_add(
+    fn add_row(
         &mut self,
-        group_index: usize,
-        batch: &StartBatch,
-        nth: usize,
+        sorted: &SortedRequest,
+        row: &Row<'_>,
         line: &Line,
     ) -> Result<(), Refusal> {
+        let trial = self.trial(row);
         let Ok(times) = &mut self.times else {
             return Ok(());
         };
-        let TimedRequest {
-            ref logged,
-            latency_ns,
-            trial,
-        } = batch.requests[nth];
-        let logged_ns = match logged {
-            LoggedTime::Ns(ns) => *ns,
-            LoggedTime::Text(text) => self
-                .reader
-                .read(text)
-                .map_err(|error| Refusal::Start(line.clone(), self.name.clone(), error))?,
-        };
+        let elapsed_ms = self
+            .elapsed_position
+            .and_then(|at| real(row.cell(at), None).ok());
+        let latency_ns = (elapsed_ms.unwrap_or(sorted.latency_ms) * 1e6) as u64;
+        let logged_ns = self
+            .reader
+            .read(row.cell(self.position))
+            .map_err(|error| Refusal::Start(line.clone(), self.name.clone(), error))?;
         let request = |logged_ns| Request {
-            row: group_index,
+            row: sorted.group,
             trial,
             logged_ns,
             in_flight: in_flight(logged_ns, latency_ns, self.has_ends),
@@ -202,7 +172,18 @@ impl Starts {
         times.timeline.add(request(logged_ns), line)
     }
 
-    pub(crate) fn end_file(&mut self) {
+    fn trial(&self, row: &Row<'_>) -> Option<u64> {
+        if self.trial_positions.is_empty() {
+            return None;
+        }
+        let mut hasher = FxHasher::default();
+        for &at in &self.trial_positions {
+            hasher.write(row.cell(at).as_bytes());
+        }
+        Some(hasher.finish())
+    }
+
+    fn end_file(&mut self) {
         self.reader.begin_file();
         if let Ok(times) = &mut self.times {
             times.timeline.end_file();
@@ -215,48 +196,6 @@ impl Starts {
                 timeline.end_file();
             }
         }
-    }
-}
-
-impl StartColumns {
-    fn trial(&self, row: &Row<'_>) -> Option<u64> {
-        if self.trial_positions.is_empty() {
-            return None;
-        }
-        let mut hasher = FxHasher::default();
-        for &at in &self.trial_positions {
-            hasher.write(row.cell(at).as_bytes());
-        }
-        Some(hasher.finish())
-    }
-}
-
-impl StartBatch {
-    /// Adds a request, whose longest latency is `latency_ms`.
-    #[inline]
-    pub(crate) fn add(&mut self, columns: &StartColumns, row: &Row<'_>, latency_ms: f64) {
-        if self.is_unused {
-            return;
-        }
-        let elapsed_ms = columns
-            .elapsed_position
-            .and_then(|at| real(row.cell(at), None).ok());
-        let text = row.cell(columns.position);
-        self.requests.push(TimedRequest {
-            logged: match self.parser.read_like_previous(text) {
-                Some(ns) => LoggedTime::Ns(ns),
-                None => LoggedTime::Text(text.into()),
-            },
-            latency_ns: (elapsed_ms.unwrap_or(latency_ms) * 1e6) as u64,
-            trial: columns.trial(row),
-        });
-    }
-
-    /// Begins the next batch, which may be of another file.
-    pub(crate) fn clear(&mut self, merged: Option<&Starts>) {
-        self.parser = TimeParser::default();
-        self.requests.clear();
-        self.is_unused = merged.is_none_or(|starts| starts.times.is_err());
     }
 }
 

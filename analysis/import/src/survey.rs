@@ -2,21 +2,20 @@
 
 use std::iter::zip;
 
-use telegraft_formats::progress::Progress;
 use telegraft_formats::workload::trace::start_times::StartTimes;
 
 use crate::cells::{Cells, MAX_MIB, begins_number, is_number, is_time};
 use crate::choices::Choices;
 use crate::column::{Column, positions};
-use crate::decimal::{MarkEvidence, MarkSamples};
+use crate::decimal::MarkEvidence;
 use crate::error::Refusal;
 use crate::files::{Line, Source};
 use crate::metric_rows::SelectedMetric;
 use crate::named_settings::TrialFilter;
 use crate::names::Meaning;
-use crate::passes::{self, Collector};
-use crate::rows::{Row, Skip};
-use crate::value_counts::{ValueBatch, ValueCounts};
+use crate::passes;
+use crate::rows::{Rows, Skip, Skipped};
+use crate::value_counts::ValueCounts;
 use crate::{MAX_CONFIGURATIONS, MAX_TRIALS, jmeter};
 
 pub(crate) struct Survey {
@@ -36,28 +35,6 @@ pub(crate) struct Selection {
     trial_filters: Vec<TrialFilter>,
 }
 
-/// Collects the rows of the first pass.
-struct Surveyor<'s> {
-    selection: &'s Selection,
-    latency_positions: &'s [usize],
-    /// The [`max_values`] of each column.
-    limits: Vec<usize>,
-    /// The position of each file's last column.
-    last_positions: Vec<Option<usize>>,
-}
-
-struct Batch {
-    /// The columns whose values are still counted.
-    columns: Vec<ValueBatch>,
-    /// The position of the file that the `marks` are of.
-    source: usize,
-    /// One for each latency column. They are kept from part to part, because a sample adds its evidence only once.
-    marks: Vec<MarkSamples>,
-    last_line: u64,
-    /// The line that ends the file without a line break, and its last cell. It is the only row of its batch.
-    unterminated: Option<(Line, String)>,
-}
-
 #[derive(Clone)]
 pub(crate) struct SurveyedFile {
     /// The line of the last request. A client may append more during the second pass.
@@ -72,7 +49,6 @@ impl Survey {
         columns: &[Column],
         choices: &Choices,
         metric: Option<SelectedMetric>,
-        progress: &Progress,
     ) -> Result<Survey, Refusal> {
         let is_latency = |column: &Column| choices.meaning(&column.name) == Some(Meaning::Latency);
         let latencies = positions(columns, is_latency);
@@ -85,141 +61,107 @@ impl Survey {
                     .explicit_meaning(&columns[filter.position].name)
                     .is_some()
         });
-        let selection = Selection {
-            metric,
-            trial_filters,
-        };
-        let surveyor = Surveyor {
-            selection: &selection,
-            latency_positions: &latencies,
-            limits: (0..columns.len())
-                .map(|at| max_values(at, &columns[at], sources, choices))
-                .collect(),
-            last_positions: sources
-                .iter()
-                .map(|source| source.positions.last().copied())
-                .collect(),
-        };
-        let mut cells = Cells::new(sources, columns.to_vec());
-        let mut tallies = vec![ValueCounts::default(); columns.len()];
+        let limits: Vec<usize> = (0..columns.len())
+            .map(|at| max_values(at, &columns[at], sources, choices))
+            .collect();
         let empty_file = SurveyedFile {
             last_line: 0,
             evidence: vec![MarkEvidence::default(); columns.len()],
         };
-        let mut files = vec![empty_file; sources.len()];
-        let mut cut_off = Vec::new();
-        let mut unterminated = Vec::new();
+        let mut survey = Survey {
+            cells: Cells::new(sources, columns.to_vec()),
+            tallies: vec![ValueCounts::default(); columns.len()],
+            files: Vec::new(),
+            selection: Selection {
+                metric,
+                trial_filters,
+            },
+            unterminated: Vec::new(),
+        };
+        let mut skipped = Skipped::default();
         let mut bytes = 0;
-        cells.skipped = passes::read(sources, progress, &surveyor, |batch, source, _| {
-            if let Some((line, cell)) = batch.unterminated.take()
-                && let Some(&at) = source.positions.last()
-            {
-                let is_latency = latencies.contains(&at);
-                let column = &cells.columns[at];
-                let is_cut_off = match choices.meaning(&column.name) {
-                    Some(Meaning::Time) => is_cut_off_time(&cell, &column.texts),
-                    _ => is_cut_off(&cell, &column.texts, is_latency),
-                };
-                if is_cut_off {
-                    cut_off.push(line);
-                    batch.marks.fill(MarkSamples::default());
-                    batch.clear();
-                } else if is_latency && is_number(&cell) {
-                    unterminated.push(line);
-                }
+        let mut count_values = |rows: &mut Rows<'_>, (): &mut ()| {
+            survey.selection.apply(rows);
+            survey.check_last_line(rows, &latencies);
+            for (at, (tally, limit)) in zip(&mut survey.tallies, &limits).enumerate() {
+                bytes += tally.add(rows, at, &mut survey.cells.columns[at], *limit);
             }
-            let file = &mut files[batch.source];
-            file.last_line = file.last_line.max(batch.last_line);
-            for (at, samples) in zip(&latencies, &batch.marks) {
-                file.evidence[*at].add_samples(samples);
-            }
-            batch.columns.retain_mut(|values| {
-                let tally = &mut tallies[values.position];
-                bytes += tally.merge(values, &mut cells.columns[values.position]);
-                values.is_needed(tally)
-            });
-            batch.clear();
             if bytes > MAX_MIB << 20 {
+                rows.block.truncate(0);
                 return Err(Refusal::TooWide(MAX_MIB, "MiB of text"));
             }
             Ok(())
-        })?;
-        cells.skipped.cut_off.extend(cut_off);
-        cells.skipped.cut_off.sort_by_key(|line| line.source);
-        for filter in &selection.trial_filters {
-            filter.check(&cells.columns[filter.position])?;
+        };
+        let mut files = vec![empty_file; sources.len()];
+        let mut find_marks = |rows: &mut Rows<'_>, (): &mut ()| {
+            let file = &mut files[rows.source.header_line.source];
+            file.last_line = rows
+                .block
+                .records()
+                .next_back()
+                .map_or(file.last_line, |last| last.line());
+            for &at in &latencies {
+                rows.iter()
+                    .for_each(|row| file.evidence[at].add(row.cell(at)));
+            }
+            Ok(())
+        };
+        let skip = |_: &Source<'_>| Skip::CommentsAndTotals;
+        passes::read(
+            sources,
+            skip,
+            &mut skipped,
+            &mut [&mut count_values, &mut find_marks],
+        )?;
+        skipped.cut_off.append(&mut survey.cells.skipped.cut_off);
+        skipped.cut_off.sort_by_key(|line| line.source);
+        survey.cells.skipped = skipped;
+        for filter in &survey.selection.trial_filters {
+            filter.check(&survey.cells.columns[filter.position])?;
         }
         if files.iter().all(|file| file.last_line == 0) {
             return Err(Refusal::NoRows);
         }
-        Ok(Survey {
-            cells,
-            tallies,
-            files,
-            selection,
-            unterminated,
-        })
-    }
-}
-
-impl Collector for Surveyor<'_> {
-    type Batch = Batch;
-
-    fn new_batch(&self) -> Batch {
-        let limits = self.limits.iter().enumerate();
-        Batch {
-            columns: limits
-                .map(|(at, limit)| ValueBatch::new(at, *limit))
-                .collect(),
-            source: 0,
-            marks: vec![MarkSamples::default(); self.latency_positions.len()],
-            last_line: 0,
-            unterminated: None,
-        }
+        Ok(Survey { files, ..survey })
     }
 
-    fn skip(&self, _: &Source<'_>) -> Skip {
-        Skip::CommentsAndTotals
-    }
-
-    #[inline]
-    fn add(&self, batch: &mut Batch, row: &Row<'_>, line: &Line) -> Result<(), Refusal> {
-        if !self.selection.has(row) {
-            return Ok(());
+    /// Removes a last line without a line break if its last cell is cut off. It is the only row of its block.
+    fn check_last_line(&mut self, rows: &mut Rows<'_>, latencies: &[usize]) {
+        let source = rows.source;
+        let (Some(row), Some(&at)) = (rows.iter().next(), source.positions.last()) else {
+            return;
+        };
+        let line = row.line(source);
+        if !line.lacks_line_break {
+            return;
         }
-        if line.lacks_line_break
-            && let Some(at) = self.last_positions[line.source]
-        {
-            batch.unterminated = Some((line.clone(), row.cell(at).to_owned()));
+        let (cell, column, is_latency) = (
+            row.cell(at),
+            &self.cells.columns[at],
+            latencies.contains(&at),
+        );
+        let is_cut_off = match source.choices.meaning(&column.name) {
+            Some(Meaning::Time) => is_cut_off_time(cell, &column.texts),
+            _ => is_cut_off(cell, &column.texts, is_latency),
+        };
+        if is_cut_off {
+            self.cells.skipped.cut_off.push(line);
+            rows.block.truncate(0);
+        } else if is_latency && is_number(cell) {
+            self.unterminated.push(line);
         }
-        if batch.source != line.source {
-            batch.source = line.source;
-            batch.marks.fill(MarkSamples::default());
-        }
-        batch.last_line = line.number;
-        for (at, samples) in zip(self.latency_positions, &mut batch.marks) {
-            samples.add(row.cell(*at));
-        }
-        for values in &mut batch.columns {
-            values.add(row, line);
-        }
-        Ok(())
-    }
-}
-
-impl Batch {
-    fn clear(&mut self) {
-        self.columns.iter_mut().for_each(ValueBatch::clear);
-        self.last_line = 0;
     }
 }
 
 impl Selection {
-    #[inline(always)]
-    pub(crate) fn has(&self, row: &Row<'_>) -> bool {
-        let mut filters = self.trial_filters.iter();
-        filters.all(|filter| filter.matches(row.cell(filter.position)))
-            && (self.metric.as_ref()).is_none_or(|metric| row.cell(metric.position) == metric.name)
+    /// Removes the rows that are not selected.
+    pub(crate) fn apply(&self, rows: &mut Rows<'_>) {
+        for filter in &self.trial_filters {
+            rows.retain(|row| filter.matches(row.cell(filter.position)));
+        }
+        if let Some(metric) = &self.metric {
+            rows.retain(|row| row.cell(metric.position) == metric.name);
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Reads request logs in parts of any size, on several threads.
+//! Reads request logs in blocks of any size, on several threads.
 
 use std::fs;
 
@@ -62,14 +62,14 @@ fn lines() -> impl Strategy<Value = (Vec<Vec<u8>>, Option<usize>)> {
 fn read(
     paths: &[PathBuf],
     choices: &Choices,
-    part_bytes: usize,
+    block_bytes: usize,
     threads: usize,
 ) -> Result<RunTable, String> {
     let pool = ThreadPoolBuilder::new()
         .num_threads(threads)
         .build()
         .unwrap();
-    let table = pool.install(|| RunTable::read_in_parts(paths, choices, part_bytes));
+    let table = pool.install(|| RunTable::read_in_blocks(paths, choices, block_bytes));
     table.map_err(|error| error.to_string())
 }
 
@@ -77,12 +77,12 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn parts_of_any_size_give_the_results_and_errors_of_one_pass(
+    fn blocks_of_any_size_give_the_results_and_errors_of_one_pass(
         (header, columns) in select(&HEADERS[..]),
         files in prop::collection::vec(lines(), 1..3),
         line_break in select(&["\n", "\r\n", "\r"][..]),
         cut_bytes in prop_oneof![Just(0), 0..12_usize],
-        part_bytes in 1..200_usize,
+        block_bytes in 1..200_usize,
     ) {
         let directory = tempfile::tempdir().unwrap();
         let mut paths = Vec::new();
@@ -98,12 +98,12 @@ proptest! {
         let mut choices: Choices = columns.parse().unwrap_or_default();
         choices.each_row = Some(RowKind::Request);
         let whole = read(&paths, &choices, 1 << 20, 1);
-        let in_parts = read(&paths, &choices, part_bytes, 3);
-        prop_assert_eq!(format!("{in_parts:?}"), format!("{whole:?}"));
+        let in_blocks = read(&paths, &choices, block_bytes, 3);
+        prop_assert_eq!(format!("{in_blocks:?}"), format!("{whole:?}"));
 
         let written: Option<usize> = files.iter().map(|(_, count)| *count).sum();
         if let Some(written) = written.filter(|_| cut_bytes == 0) {
-            let rows = in_parts.unwrap().requests.unwrap().rows;
+            let rows = in_blocks.unwrap().requests.unwrap().rows;
             prop_assert_eq!(rows.iter().map(|row| row.requests).sum::<usize>(), written);
         }
     }

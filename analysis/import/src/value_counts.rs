@@ -1,13 +1,10 @@
 //! Counts the distinct values of a request log's column, and the blocks in which they come.
 
-use std::rc::Rc;
-
 use rustc_hash::FxHashMap;
 
 use crate::MAX_TRIALS;
 use crate::column::Column;
-use crate::files::Line;
-use crate::rows::Row;
+use crate::rows::Rows;
 
 /// The distribution of a column's values. Counting stops when they are too many for a label.
 #[derive(Clone, Default)]
@@ -19,83 +16,6 @@ pub(crate) struct ValueCounts {
     previous: Option<usize>,
     /// The number of blocks of equal values.
     pub(crate) blocks: usize,
-}
-
-/// The cells of one column that a thread has read since its last merge.
-pub(crate) struct ValueBatch {
-    /// The position of the column.
-    pub(crate) position: usize,
-    /// Counting stops at the first value beyond this many.
-    limit: usize,
-    /// The values that this thread has seen, in order.
-    values: Vec<SeenValue>,
-    /// The index of each value in `values`.
-    indexes: FxHashMap<Rc<str>, usize>,
-    /// The index of the value of each block of equal cells, and its length.
-    blocks: Vec<(usize, usize)>,
-}
-
-struct SeenValue {
-    text: Rc<str>,
-    first_line: Line,
-    /// Its position in the [`ValueCounts`], once it is merged.
-    position: Option<usize>,
-}
-
-impl ValueBatch {
-    pub(crate) fn new(position: usize, limit: usize) -> ValueBatch {
-        ValueBatch {
-            position,
-            limit,
-            values: Vec::new(),
-            indexes: FxHashMap::default(),
-            blocks: Vec::new(),
-        }
-    }
-
-    #[inline]
-    pub(crate) fn add(&mut self, row: &Row<'_>, line: &Line) {
-        match self.blocks.last_mut() {
-            Some((index, length))
-                if self.values[*index].text.as_bytes() == row.untrimmed(self.position) =>
-            {
-                *length += 1
-            }
-            _ => self.add_block(row.cell(self.position), line),
-        }
-    }
-
-    #[inline]
-    fn add_block(&mut self, text: &str, line: &Line) {
-        if let Some(index) = self.indexes.get(text) {
-            self.blocks.push((*index, 1));
-        } else if self.values.len() <= self.limit {
-            self.blocks.push((self.values.len(), 1));
-            let text: Rc<str> = text.into();
-            self.indexes.insert(Rc::clone(&text), self.values.len());
-            self.values.push(SeenValue {
-                text,
-                first_line: line.clone(),
-                position: None,
-            });
-        }
-    }
-
-    /// Whether the `counts` of its column still take values.
-    pub(crate) fn is_needed(&self, counts: &ValueCounts) -> bool {
-        counts.counts.len() <= self.limit
-    }
-
-    /// Forgets the cells since the last merge.
-    pub(crate) fn clear(&mut self) {
-        self.blocks.clear();
-        let merged = self
-            .values
-            .partition_point(|value| value.position.is_some());
-        for value in self.values.drain(merged..) {
-            self.indexes.remove(&value.text);
-        }
-    }
 }
 
 impl ValueCounts {
@@ -129,29 +49,36 @@ impl ValueCounts {
         self.counts.iter().copied().min().unwrap_or(0)
     }
 
-    /// Counts the cells of a batch, and adds new values to the column. Returns the number of bytes added.
-    pub(crate) fn merge(&mut self, batch: &mut ValueBatch, column: &mut Column) -> usize {
+    /// Counts the cells of the column at `at`, until it has more than `limit` values, and adds the new ones to it. Returns the number
+    /// of bytes added.
+    pub(crate) fn add(
+        &mut self,
+        rows: &Rows<'_>,
+        at: usize,
+        column: &mut Column,
+        limit: usize,
+    ) -> usize {
         let mut bytes = 0;
-        for &(index, length) in &batch.blocks {
-            if self.counts.len() > batch.limit {
+        for row in rows.iter() {
+            if self.counts.len() > limit {
                 break;
+            } else if let Some(previous) = self.previous
+                && column.texts[previous].as_bytes() == row.untrimmed(at)
+            {
+                self.counts[previous] += 1;
+                continue;
             }
-            let value = &mut batch.values[index];
-            let position = *value.position.get_or_insert_with(|| {
-                *self
-                    .positions
-                    .entry(value.text.to_string())
-                    .or_insert_with(|| {
-                        bytes += value.text.len();
-                        column.push(&value.text, &value.first_line);
-                        self.counts.push(0);
-                        self.counts.len() - 1
-                    })
+            let text = row.cell(at);
+            let position = self.positions.get(text).copied().unwrap_or_else(|| {
+                bytes += text.len();
+                column.push(text, &row.line(rows.source));
+                self.positions.insert(text.to_owned(), self.counts.len());
+                self.counts.push(0);
+                self.counts.len() - 1
             });
+            self.counts[position] += 1;
             self.blocks += usize::from(self.previous != Some(position));
             self.previous = Some(position);
-            let is_full = self.counts.len() > batch.limit;
-            self.counts[position] += if is_full { 1 } else { length };
         }
         bytes
     }

@@ -2,11 +2,9 @@
 //! other encoding is guessed, because a wrong guess would silently change names.
 
 use std::io::Read;
-use std::iter::zip;
 use std::str::Utf8Error;
 
-use memchr::memchr_iter;
-use telegraft_history::decoder;
+pub use telegraft_history::decoder;
 
 /// A file has a byte that is not UTF-8.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -41,18 +39,14 @@ pub fn decode(bytes: &[u8]) -> Result<String, NotUtf8> {
 
 /// Counts the line breaks `\n`, `\r\n` and `\r`.
 pub(crate) fn line_breaks(text: &[u8]) -> u64 {
-    /// Sums of this many flags fit into a byte, so the compiler vectorizes them.
-    const BLOCK_BYTES: usize = 128;
-    let feeds = memchr_iter(b'\n', text).count();
-    let returns = memchr_iter(b'\r', text).count();
-    let mut pairs = 0;
-    if feeds > 0 && returns > 0 {
-        for (firsts, seconds) in zip(text.chunks(BLOCK_BYTES), text[1..].chunks(BLOCK_BYTES)) {
-            let is_pair = |(first, second): (&u8, &u8)| (*first == b'\r') & (*second == b'\n');
-            pairs += usize::from(zip(firsts, seconds).map(is_pair).map(u8::from).sum::<u8>());
-        }
+    let mut previous = 0;
+    let mut count = 0;
+    for byte in text {
+        let ends_line = *byte == b'\r' || (*byte == b'\n' && previous != b'\r');
+        count += u64::from(ends_line);
+        previous = *byte;
     }
-    (feeds + returns - pairs) as u64
+    count
 }
 
 #[cfg(test)]

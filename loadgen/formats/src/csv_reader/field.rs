@@ -3,10 +3,10 @@
 use serde::de::{DeserializeSeed, SeqAccess, Visitor};
 use serde::{Deserializer, forward_to_deserialize_any};
 
+use super::block::Record;
 use super::error::{Cause, CsvError, truncated};
 use super::head::Header;
 use super::number::{self, DecimalMark};
-use super::records::Record;
 
 /// A deserializer that yields the fields of a record in the order of the struct's columns.
 #[derive(Clone, Copy)]

@@ -2,11 +2,13 @@
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
+use std::io::Read;
 
 use super::Failure;
+use super::block::{Block, Record};
 use super::error::Cause;
 use super::number::{self, DecimalMark};
-use super::records::Records;
+use super::split::Splitter;
 use crate::encoding::NotUtf8;
 
 /// The separators between fields: comma, semicolon and tab.
@@ -28,16 +30,18 @@ pub struct HeaderScore {
 }
 
 /// The line with the column names, and the format of the rows below it.
-pub(super) struct Header {
-    pub(super) line: u64,
-    pub(super) separator: u8,
+pub struct Header {
+    /// The number of the line.
+    pub line: u64,
+    /// The byte between fields.
+    pub separator: u8,
     pub(super) decimal: DecimalMark,
     /// Whether a space follows each separator, as in files that people type.
     pub(super) has_space_after_separator: bool,
     /// The names of the file's columns, up to the last one that has a name.
-    pub(super) names: Vec<String>,
+    pub names: Vec<String>,
     /// The number of columns in the file.
-    pub(super) width: usize,
+    pub width: usize,
     /// Whether the header line ends with a line break.
     has_line_break: bool,
     /// The columns of the row type, each with its position in the file; none if the file lacks it.
@@ -60,7 +64,7 @@ impl Header {
             .flat_map(|separator| candidates(sample, separator));
         // Of equal candidates, `min_by_key` returns the first: commas and earlier lines win.
         let best = candidates.min_by_key(|candidate| Reverse(score(&candidate.names)));
-        let mut best = best.ok_or(Failure::Line(1, Cause::Empty))?;
+        let best = best.ok_or(Failure::Line(1, Cause::Empty))?;
         let known_names = score(&best.names).known_names;
         if known_names == 0 && sample.contains(&0) {
             return Err(Failure::Line(1, Cause::NulBytes));
@@ -75,8 +79,36 @@ impl Header {
                 return Err(Failure::Line(line, Cause::NotUtf8));
             }
         }
-        best.decimal = decimal_mark(sample, &best);
         Ok(best)
+    }
+
+    /// Begins to split a text in UTF-8 that has this header, from its first line.
+    pub fn split<R: Read>(&self, text: R) -> Splitter<R> {
+        Splitter::new(text, self.separator)
+    }
+
+    /// Whether a record is below the header, and not blank. It may be a bad one.
+    #[inline(always)]
+    pub fn is_row(&self, record: Record<'_>) -> bool {
+        record.line() > self.line && (record.error().is_some() || !record.is_blank_from(0))
+    }
+
+    /// Checks the number of a row's fields. It may lack the unnamed columns at its end, and may
+    /// have more blank fields than the header.
+    ///
+    /// # Errors
+    /// It has too few or too many.
+    #[inline(always)]
+    pub fn check_width(&self, record: Record<'_>) -> Result<(), Cause> {
+        let found = record.len();
+        let named = self.names.len();
+        if found < named && record.lacks_line_break() {
+            return Err(Cause::HalfWritten);
+        }
+        if found < named || !record.is_blank_from(self.width) {
+            return Err(Cause::Fields { found, named });
+        }
+        Ok(())
     }
 
     /// Finds the position in the file of each of the row type's `columns`.
@@ -117,30 +149,46 @@ pub(super) fn count_known_names(names: &[String], known: &[&str]) -> usize {
     known.iter().filter(|name| names.contains(**name)).count()
 }
 
+/// Calls `visit` for each of the first `count` records of a sample.
+fn for_each_record(
+    sample: &[u8],
+    separator: u8,
+    mut count: usize,
+    mut visit: impl FnMut(Record<'_>),
+) {
+    /// Few records may be wanted.
+    const BLOCK_BYTES: usize = 4096;
+    let mut splitter = Splitter::new(sample, separator);
+    let mut block = Block::default();
+    while count > 0 && !block.is_last {
+        splitter
+            .read(&mut block, BLOCK_BYTES)
+            .expect("a slice can be read");
+        block.truncate(count);
+        count -= block.records().len();
+        block.records().for_each(&mut visit);
+    }
+}
+
 /// Splits the first lines of a file at a separator.
 fn candidates(sample: &[u8], separator: u8) -> Vec<Header> {
-    let mut records = Records::new(sample, separator, 1);
     let mut found = Vec::new();
-    // Reading from memory does not fail.
-    while let Ok(Some((line, _))) = records.next()
-        && found.len() <= MAX_TITLE_LINES
-    {
-        let record = records.record();
+    for_each_record(sample, separator, MAX_TITLE_LINES + 1, |record| {
         let fields: Vec<&str> = (0..record.len()).map(|index| record.field(index)).collect();
         let last = fields.iter().rposition(|name| !name.trim().is_empty());
         let named = &fields[..last.map_or(0, |last| last + 1)];
         found.push(Header {
-            line,
+            line: record.line(),
             separator,
             decimal: None,
             has_space_after_separator: fields.len() > 1
                 && fields[1..].iter().all(|field| field.starts_with(' ')),
             names: named.iter().map(|name| name.trim().to_owned()).collect(),
             width: fields.len(),
-            has_line_break: record.has_line_break,
+            has_line_break: !record.lacks_line_break(),
             positions: Vec::new(),
         });
-    }
+    });
     found
 }
 
@@ -157,14 +205,12 @@ struct DecimalMarkEvidence {
 /// it, the mark is the point in files with commas as separators, and otherwise unknown.
 ///
 /// Columns of text are ignored, because somebody may have sent the message `1,5`.
-fn decimal_mark(sample: &[u8], header: &Header) -> DecimalMark {
-    let mut records = Records::new(sample, header.separator, 1);
+pub(super) fn decimal_mark(sample: &[u8], header: &Header) -> DecimalMark {
     let mut columns = vec![DecimalMarkEvidence::default(); header.width];
-    while let Ok(Some((line, _))) = records.next() {
-        if line <= header.line {
-            continue;
+    for_each_record(sample, header.separator, usize::MAX, |record| {
+        if record.line() <= header.line {
+            return;
         }
-        let record = records.record();
         for (index, column) in columns.iter_mut().enumerate().take(record.len()) {
             let field = record.field(index);
             let mark = number::revealed_mark(field);
@@ -176,7 +222,7 @@ fn decimal_mark(sample: &[u8], header: &Header) -> DecimalMark {
                 Some(_) => -1,
             };
         }
-    }
+    });
     columns.retain(|column| column.numeric_balance >= 0);
     let has_point = columns.iter().any(|column| column.has_point);
     let has_comma = columns.iter().any(|column| column.has_comma);

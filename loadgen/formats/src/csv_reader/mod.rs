@@ -8,37 +8,36 @@
 //! | file | subject |
 //! |---|---|
 //! | `head.rs` | the line with the column names |
-//! | `window.rs`, `records.rs`, `split.rs` | bytes as text, the text as records, and a record as fields |
-//! | `parts.rs` | a file as parts for several threads |
+//! | `split.rs`, `block.rs` | the text as blocks of records, and their fields |
 //! | `field.rs` | deserializing a record into a struct |
 //! | `number.rs` | numbers |
 //! | `error.rs` | errors |
 
+mod block;
 mod error;
 mod field;
 mod head;
 pub mod number;
-mod parts;
-mod records;
 mod split;
-mod window;
 
 use std::io::{self, Read};
-use std::sync::Arc;
 
+pub use block::{Block, Record};
 pub(crate) use error::CsvError;
 pub use error::{Cause, truncated};
 use field::Fields;
 pub use field::is_formula_error;
-use head::Header;
-pub use head::{HeaderScore, Scorer, normal_name};
-pub use parts::{Layout, Part, Parts};
-use records::Records;
+pub use head::{Header, HeaderScore, Scorer, normal_name};
 use serde::Deserialize;
-use telegraft_history::decoder;
+pub use split::Splitter;
+
+use crate::encoding::decoder;
 
 /// Bytes at the start of a file that are searched for the column names and the decimal mark.
 const SAMPLE_BYTES: u64 = 64 * 1024;
+
+/// The bytes that a [`CsvFile`] splits at once.
+const BLOCK_BYTES: usize = 64 * 1024;
 
 /// Why a file cannot be read.
 #[derive(Debug)]
@@ -56,9 +55,12 @@ impl From<io::Error> for Failure {
 }
 
 /// A CSV file, read row by row in bounded memory.
-pub struct CsvFile<R> {
-    records: Records<R>,
-    header: Arc<Header>,
+pub(crate) struct CsvFile<R> {
+    splitter: Splitter<R>,
+    block: Block,
+    /// The index of the next record in the block.
+    next: usize,
+    header: Header,
 }
 
 /// Opens a CSV file. `columns` names the columns in the order of the row type's fields. The file
@@ -72,8 +74,7 @@ pub(crate) fn open<R: Read>(
     optional: &[&str],
 ) -> Result<CsvFile<impl Read + use<R>>, Failure> {
     let mut file = open_any(input, columns)?;
-    let header = Arc::get_mut(&mut file.header).expect("the file has no layout yet");
-    let located = header.locate_columns(columns, optional);
+    let located = file.header.locate_columns(columns, optional);
     located.map_err(|cause| Failure::Line(file.header.line, cause))?;
     Ok(file)
 }
@@ -97,40 +98,40 @@ pub(crate) fn open_any<R: Read>(
 ///
 /// # Errors
 /// The file cannot be read or has no text.
-pub fn open_by<R: Read>(
+pub(crate) fn open_by<R: Read>(
     input: R,
     score: &Scorer<'_>,
 ) -> Result<CsvFile<impl Read + use<R>>, Failure> {
     let mut input = decoder(input);
+    let sample = read_sample(&mut input)?;
+    let mut header = Header::find(&sample, score)?;
+    header.decimal = head::decimal_mark(&sample, &header);
+    Ok(CsvFile {
+        splitter: header.split(io::Cursor::new(sample).chain(input)),
+        block: Block::default(),
+        next: 0,
+        header,
+    })
+}
+
+/// Finds the line with the highest `score` at the start of a text in UTF-8.
+///
+/// # Errors
+/// The text cannot be read, or is empty.
+pub fn find_header(text: impl Read, score: &Scorer<'_>) -> Result<Header, Failure> {
+    Header::find(&read_sample(text)?, score)
+}
+
+fn read_sample(text: impl Read) -> io::Result<Vec<u8>> {
     let mut sample = Vec::new();
-    input.by_ref().take(SAMPLE_BYTES).read_to_end(&mut sample)?;
-    let header = Header::find(&sample, score)?;
-    let text = io::Cursor::new(sample).chain(input);
-    let mut records = Records::new(text, header.separator, 1);
-    // Skip the line with the column names, and everything before it.
-    while let Some((line, _)) = records.next()?
-        && line < header.line
-    {}
-    let header = Arc::new(header);
-    Ok(CsvFile { records, header })
+    text.take(SAMPLE_BYTES).read_to_end(&mut sample)?;
+    Ok(sample)
 }
 
 impl<R: Read> CsvFile<R> {
     /// Returns the number of the line with the column names, and the names.
-    pub fn header(&self) -> (u64, &[String]) {
+    pub(crate) fn header(&self) -> (u64, &[String]) {
         (self.header.line, &self.header.names)
-    }
-
-    /// Returns the byte between fields.
-    pub fn separator(&self) -> u8 {
-        self.header.separator
-    }
-
-    /// Reads `10,29` as one field if the header has only one, and so shows no separator.
-    pub fn keep_commas_in_single_column(&mut self) {
-        if self.header.width == 1 {
-            self.records.separator = b';';
-        }
     }
 
     /// Returns the next row that is not blank, with the number of its first line; none at the end.
@@ -138,24 +139,31 @@ impl<R: Read> CsvFile<R> {
     ///
     /// # Errors
     /// The file cannot be read.
-    #[inline(always)]
-    pub fn next_row(&mut self) -> io::Result<Option<(u64, Result<RawRow<'_>, Cause>)>> {
-        while let Some((line, read)) = self.records.next()? {
-            if let Err(cause) = read {
-                return Ok(Some((line, Err(cause))));
-            }
-            if !self.records.record().is_blank_from(0) {
-                let record = self.records.record();
-                let header = &*self.header;
-                return Ok(Some((line, Ok(RawRow(Fields { record, header })))));
+    pub(crate) fn next_row(&mut self) -> io::Result<Option<(u64, Result<RawRow<'_>, Cause>)>> {
+        loop {
+            if self.next < self.block.records.len() {
+                self.next += 1;
+                if self.header.is_row(self.block.record(self.next - 1)) {
+                    break;
+                }
+            } else if self.block.is_last {
+                return Ok(None);
+            } else {
+                self.next = 0;
+                self.splitter.read(&mut self.block, BLOCK_BYTES)?;
             }
         }
-        Ok(None)
+        let (record, header) = (self.block.record(self.next - 1), &self.header);
+        let row = match record.error() {
+            Some(cause) => Err(cause.clone()),
+            None => Ok(RawRow(Fields { record, header })),
+        };
+        Ok(Some((record.line(), row)))
     }
 }
 
 /// A row whose values are not parsed yet.
-pub struct RawRow<'r>(Fields<'r>);
+pub(crate) struct RawRow<'r>(Fields<'r>);
 
 impl<'r> RawRow<'r> {
     /// Parses the row into the type whose fields are the columns.
@@ -173,26 +181,14 @@ impl<'r> RawRow<'r> {
         })
     }
 
-    /// Checks the number of fields. A row may lack the unnamed columns at its end, and may have
-    /// more blank fields than the header.
-    #[inline(always)]
-    pub fn check_width(&self) -> Result<(), Cause> {
-        let Fields { record, header } = self.0;
-        let found = record.len();
-        let named = header.names.len();
-        if found < named && !record.has_line_break {
-            return Err(Cause::HalfWritten);
-        }
-        if found < named || !record.is_blank_from(header.width) {
-            return Err(Cause::Fields { found, named });
-        }
-        Ok(())
+    /// Checks the number of fields.
+    pub(crate) fn check_width(&self) -> Result<(), Cause> {
+        self.0.header.check_width(self.0.record)
     }
 
     /// Whether the file ends with this row, without a line break.
-    #[inline]
-    pub fn lacks_line_break(&self) -> bool {
-        !self.0.record.has_line_break
+    pub(crate) fn lacks_line_break(&self) -> bool {
+        self.0.record.lacks_line_break()
     }
 
     /// Whether the file ends within or before a value that `read` uses.
@@ -208,18 +204,6 @@ impl<'r> RawRow<'r> {
     /// Returns the field at a position in the file.
     pub(crate) fn text(&self, index: usize) -> &'r str {
         self.0.text(index)
-    }
-
-    /// Returns the field at a position in the file, without the white space around it.
-    #[inline(always)]
-    pub fn trimmed(&self, index: usize) -> &'r str {
-        self.0.record.trimmed(index)
-    }
-
-    /// Returns the bytes of the field at a position in the file.
-    #[inline(always)]
-    pub fn bytes(&self, index: usize) -> &'r [u8] {
-        self.0.record.bytes(index)
     }
 
     /// Returns the field of one of the row type's columns; an empty one if the file lacks it.
@@ -245,7 +229,7 @@ impl<'r> RawRow<'r> {
     /// zeros in a file.
     pub(crate) fn has_control_characters(&self) -> bool {
         let is_control = |byte: u8| byte < b' ' && !matches!(byte, b'\t' | b'\n' | b'\r');
-        let bytes = self.0.record.text.bytes();
+        let bytes = self.0.record.source().bytes();
         // The compiler vectorizes `fold`, but not `any`, which stops early.
         bytes.fold(false, |any, byte| any | is_control(byte))
     }

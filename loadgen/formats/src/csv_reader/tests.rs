@@ -384,7 +384,7 @@ fn numbers_of_programs_and_spreadsheets_are_read() {
 
 #[test]
 fn a_line_that_is_too_long_does_not_affect_the_others() {
-    let long = "x".repeat(records::MAX_RECORD_BYTES);
+    let long = "x".repeat(split::MAX_RECORD_BYTES);
     for bad in [
         format!("{long},1,1,"),
         format!("\"{long},1,1,"),

@@ -5,11 +5,11 @@ use std::io::Read as _;
 use std::path::Path;
 use std::time::Duration;
 
+use crate::encoding::decoder;
 use base64::engine::general_purpose::STANDARD;
 use base64::{DecodeError, Engine as _};
 use hdrhistogram::Histogram;
 use hdrhistogram::serialization::{DeserializeError, Deserializer};
-use telegraft_history::decoder;
 
 use super::line::{HlogLineError, Interval, Line};
 use super::{Hlog, HlogInterval, HlogRest, VERSION};

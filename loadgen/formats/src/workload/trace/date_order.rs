@@ -94,7 +94,7 @@ impl DateOrderSet {
 }
 
 /// A date as it is written in a file, before the order of its parts is known.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct WrittenDate {
     /// The date's numbers from left to right. The name of a month is replaced by its number.
     numbers: [i16; 3],

@@ -2,7 +2,7 @@
 
 use std::io::Read as _;
 
-use telegraft_history::decoder;
+use crate::encoding::decoder;
 
 use super::local_time;
 

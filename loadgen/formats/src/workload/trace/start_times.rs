@@ -35,14 +35,6 @@ pub struct StartTimes {
     clock: Option<Clock>,
     /// The first date of the current file.
     first_date: Option<WrittenDate>,
-    parser: TimeParser,
-}
-
-/// Parses times without checking them against the first one, so it can begin anywhere in a log.
-#[derive(Default)]
-pub struct TimeParser {
-    /// The clock and the date of the previous time.
-    previous: Option<(Clock, Option<WrittenDate>)>,
     /// Parsing a date is slow, and most requests start in the same minute as the one before.
     last_minute: Option<ParsedMinute>,
 }
@@ -70,8 +62,9 @@ impl StartTimes {
     }
 
     /// Returns a time in nanoseconds.
+    #[inline]
     pub fn read(&mut self, text: &str) -> Result<u64, StartError> {
-        let moment = self.parser.moment(text).map_err(|error| match error {
+        let moment = self.moment(text).map_err(|error| match error {
             TimeError::Rounded(_) | TimeError::Ticks(_) | TimeError::Year(_) => {
                 Problem::Time(error)
             }
@@ -89,16 +82,6 @@ impl StartTimes {
             return Err(Problem::AmbiguousDay(truncated(text)).into());
         }
         Ok(moment.ns)
-    }
-}
-
-impl TimeParser {
-    /// Returns a time in nanoseconds, if it has the clock and the date of the previous one. [`StartTimes`] then accepts both or neither.
-    pub fn read_like_previous(&mut self, text: &str) -> Option<u64> {
-        let moment = self.moment(text).ok();
-        let form = moment.map(|moment| (moment.clock, moment.date));
-        let is_alike = std::mem::replace(&mut self.previous, form) == form;
-        moment.filter(|_| is_alike).map(|moment| moment.ns)
     }
 
     #[inline(always)]
