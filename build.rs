@@ -9,7 +9,7 @@ use std::{env, fs};
 
 /// The program's sources. If one of them changes, the revision may become "dirty". Tests are not among them, so
 /// that a changed test does not build the program again.
-const SOURCES: [&str; 26] = [
+const SOURCES: [&str; 28] = [
     "Cargo.lock",
     "Cargo.toml",
     "analysis/Cargo.toml",
@@ -31,6 +31,8 @@ const SOURCES: [&str; 26] = [
     "loadgen/formats/src",
     "loadgen/generator/Cargo.toml",
     "loadgen/generator/src",
+    "loadgen/proxies/Cargo.toml",
+    "loadgen/proxies/src",
     "loadgen/src",
     "loadgen/testbed/Cargo.toml",
     "loadgen/testbed/src",

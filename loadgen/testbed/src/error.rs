@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use telegraft_cluster::log::USE_LATER;
 use telegraft_cluster::raft::NodeId;
 use telegraft_cluster::tls::CertsError;
+use telegraft_proxies::LinkError;
 
 use super::namespaces::ToolError;
 
@@ -109,4 +110,13 @@ impl LocalError {
 fn lines(errors: &[LocalError]) -> String {
     let texts: Vec<String> = errors.iter().map(ToString::to_string).collect();
     texts.join("\n")
+}
+
+impl From<LinkError> for LocalError {
+    fn from(error: LinkError) -> Self {
+        match error {
+            LinkError::Io { action, source } => LocalError::Io { action, source },
+            refused => LocalError::invalid(refused.to_string()),
+        }
+    }
 }

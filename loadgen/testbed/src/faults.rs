@@ -1,10 +1,10 @@
 //! Faults of links and disks, for clusters that were started with such links and disks.
 
 use telegraft_cluster::raft::NodeId;
+use telegraft_proxies::{FaultLinks, Hold, LinkFault};
 use telegraft_types::LinkCounts;
 use tokio::sync::watch;
 
-use super::links::{FaultLinks, Hold, LinkFault};
 use super::namespaces::Network;
 use super::{LocalCluster, LocalError};
 
@@ -36,7 +36,7 @@ impl LocalCluster {
             return Err(LocalError::invalid(text));
         }
         match (&self.fault_links, &mut self.network) {
-            (Some(links), _) => links.set(from, to, fault),
+            (Some(links), _) => Ok(links.set(from, to, fault)?),
             (None, Some(network)) => network.set_link(from, to, fault),
             (None, None) => Err(LocalError::invalid(
                 "direct links have no faults: start the cluster with fault links",

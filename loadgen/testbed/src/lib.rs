@@ -1,6 +1,6 @@
 //! Local clusters: one process for each replica, on this machine. Jobs measure them, and `telegraft cluster` serves one.
 //!
-//! It may use `telegraft-cluster` and `telegraft-types`. No replica runs any of its code, except [`end_with_launcher`].
+//! It may use `telegraft-proxies`, `telegraft-cluster` and `telegraft-types`. No replica runs any of its code, except [`end_with_launcher`].
 //! Begin with [`LocalOptions`] and [`LocalCluster`].
 //!
 //! | files | subject |
@@ -8,7 +8,7 @@
 //! | `command.rs`, `program.rs`, `process.rs`, `control.rs` | starting, signalling and stopping a process |
 //! | `ports.rs`, `reservation.rs`, `layout.rs` | addresses and data directories |
 //! | `first_start.rs`, `restart/`, `first_leader.rs`, `ready.rs` | which replicas start, and when a cluster is ready |
-//! | `links/`, `namespaces/`, `faults.rs` | faults of the links, through proxies or in the kernel |
+//! | `namespaces/`, `faults.rs` | faults of the links, through proxies or in the kernel |
 //! | `limiter.rs`, `disks.rs` | limits of CPU time and disk space |
 //!
 //! This crate is internal: any release may change its items.
@@ -25,7 +25,6 @@ mod group;
 mod grow;
 mod layout;
 mod limiter;
-mod links;
 mod lock;
 mod namespaces;
 mod options;
@@ -52,26 +51,25 @@ use telegraft_cluster::log::MissingSegment;
 use telegraft_cluster::raft::NodeId;
 use telegraft_cluster::tls::{ClientCerts, Right};
 use telegraft_cluster::usage::cpu_seconds;
+use telegraft_proxies::{Dialers, FaultLinks, Proxy};
 use tokio::task::JoinSet;
 
 pub use disks::{DiskLimit, can_mount};
 pub use error::LocalError;
 pub use grow::Followed;
 pub use limiter::CpuLimiter;
-pub use links::Hold;
-pub use links::{LinkCut, LinkFault, Links};
 pub use lock::MachineLock;
 pub use namespaces::{ToolError, can_count_cuts, can_use_namespaces};
-pub use options::{LocalOptions, System, this_program};
+pub use options::{Links, LocalOptions, System, this_program};
 pub use parent_death::end_with_launcher;
-pub use part::{FindDialer, FreeAddresses, free_addresses, with_ip};
+pub use part::{FreeAddresses, free_addresses, with_ip};
 pub use program::{NotReady, Program, become_companion};
+pub use telegraft_proxies::{FindDialer, Hold, LinkCut, LinkFault};
 
 use control::{kill, stop_process};
 use disks::SmallDisk;
 use first_start::FirstStart;
 use layout::KnownReplicas;
-use links::{Dialers, FaultLinks, Proxy};
 use namespaces::Network;
 use process::{Process, Scope};
 use reservation::{Assigned, Reservation};
@@ -166,7 +164,7 @@ impl LocalCluster {
             options.cluster_id = Some(plan.cluster_id.clone());
         }
         let is_corrected = assigned.is_corrected;
-        let mut cluster = LocalCluster::new(options, assigned, Dialers::default())?;
+        let mut cluster = LocalCluster::new(options, assigned, None)?;
         if cluster.options.needs_only_majority {
             cluster.warn_of_missing_segments();
         }
@@ -196,7 +194,7 @@ impl LocalCluster {
     fn new(
         options: LocalOptions,
         assigned: Assigned,
-        dialers: Dialers,
+        find_dialer: Option<FindDialer>,
     ) -> Result<Self, LocalError> {
         let Assigned {
             reservations,
@@ -223,7 +221,7 @@ impl LocalCluster {
                 let proxy =
                     if options.byte_proxies || options.certs.is_some() || options.program.is_some()
                     {
-                        Proxy::Bytes(Arc::new(dialers))
+                        Proxy::Bytes(Arc::new(Dialers::new(usage::group, find_dialer)))
                     } else {
                         Proxy::Frames
                     };

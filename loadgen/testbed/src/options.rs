@@ -14,7 +14,27 @@ use telegraft_cluster::node::{Mailbox, Retention};
 use telegraft_types::{Conditions, Uneven};
 
 use super::ports::LOOPBACK;
-use super::{DiskLimit, Links, LocalError, Program};
+use super::{DiskLimit, LocalError, Program};
+
+/// How the replicas of a local cluster are connected.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub enum Links {
+    /// Directly, on loopback.
+    #[default]
+    Direct,
+    /// Through proxies in this process, which have their own thread. See [`LinkFault`].
+    ///
+    /// For another [`Program`](super::Program), the proxies pass bytes without knowing the protocol. What one read returns
+    /// then counts as a frame, and nothing is lost, duplicated or reordered. These proxies refuse a connection unless `/proc`
+    /// shows that a replica's own process holds it. If a program dials from a child process, use [`Links::Namespaces`].
+    Faulty {
+        /// The seed and the link's current fault determine what happens to the n-th frame of a link.
+        seed: u64,
+    },
+    /// Each replica has its own network namespace. Needs root on Linux, see
+    /// [`can_use_namespaces`](super::can_use_namespaces).
+    Namespaces,
+}
 
 /// The program that the cluster's processes run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

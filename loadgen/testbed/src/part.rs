@@ -5,14 +5,11 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use telegraft_cluster::raft::NodeId;
+use telegraft_proxies::{FaultLinks, FindDialer};
 
 use super::layout::Addresses;
-use super::links::{Dialers, FaultLinks};
 use super::ports::PortPair;
 use super::{LocalCluster, LocalError, LocalOptions, Replica, System, options, ports, reservation};
-
-/// Returns the replica that has dialed a proxy, from the source of the connection and the proxy's address. It may block.
-pub type FindDialer = Arc<dyn Fn(SocketAddr, SocketAddr) -> Option<NodeId> + Send + Sync>;
 
 /// Returns `address` with its IP address replaced by `ip`, if that is given. NAT in a cloud keeps the port.
 pub fn with_ip(address: SocketAddr, ip: Option<IpAddr>) -> SocketAddr {
@@ -56,7 +53,7 @@ impl LocalCluster {
     ) -> Result<Self, LocalError> {
         let options = options::absolute(options)?;
         let assigned = reservation::assign_at(&options, options.ip(), ids)?;
-        LocalCluster::new(options, assigned, Dialers::anywhere(find_dialer))
+        LocalCluster::new(options, assigned, Some(find_dialer))
     }
 
     /// Starts this machine's replicas of a new cluster of `all`. Does not wait until they serve.

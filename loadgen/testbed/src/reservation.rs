@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
 use telegraft_cluster::raft::NodeId;
+use telegraft_proxies::Route;
 
 use super::layout::{self, Addresses, KnownReplicas};
-use super::links::Route;
 use super::namespaces::Network;
 use super::ports::{self, LOOPBACK, PEER_PORT_OFFSET, PortLease, PortPair};
 use super::restart::{self, Listing, Plan};

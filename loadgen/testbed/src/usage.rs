@@ -38,8 +38,9 @@ fn seconds_in(fields: &[String], indexes: &[usize]) -> Option<f64> {
 }
 
 /// Returns the ids of the processes in a group.
-pub(crate) fn group(id: u32) -> impl Iterator<Item = u32> {
-    processes().filter_map(move |(pid, group, _)| (group == id).then_some(pid))
+pub(crate) fn group(id: u32) -> Vec<u32> {
+    let members = processes().filter(|(_, group, _)| *group == id);
+    members.map(|(pid, ..)| pid).collect()
 }
 
 /// Returns all processes, each with its id, its group and its [`stat_fields`].

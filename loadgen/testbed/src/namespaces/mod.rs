@@ -25,10 +25,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use telegraft_cluster::raft::NodeId;
+use telegraft_proxies::{LinkCut, LinkFault};
 use telegraft_types::LinkCounts;
 
 use super::layout::Addresses;
-use super::links::{LinkCut, LinkFault};
 use super::ports::{DEFAULT_BASE_PORT, PEER_PORT_OFFSET};
 use super::{LocalError, process};
 use subnet::Subnet;

@@ -12,7 +12,7 @@ use telegraft_types::LinkCounts;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Hold, LinkCut, LinkFault};
+use crate::{Hold, LinkCut, LinkFault};
 
 /// The most time that a throttled link makes up for if the proxy's task runs late.
 const CATCH_UP: Duration = Duration::from_millis(20);
@@ -23,53 +23,53 @@ const LONG_TURN: Duration = Duration::from_millis(10);
 const NO_PANIC: &str = "no holder of this lock panics";
 
 /// The links by sender and receiver.
-pub(super) type LinkMap = BTreeMap<(NodeId, NodeId), Arc<Link>>;
+pub(crate) type LinkMap = BTreeMap<(NodeId, NodeId), Arc<Link>>;
 
 /// The counters of all links together.
 #[derive(Debug, Default)]
-pub(super) struct Counters {
+pub(crate) struct Counters {
     counts: Mutex<LinkCounts>,
     /// The bytes that proxies which pass bytes have written to their receivers.
-    pub(super) carried_bytes: AtomicU64,
+    pub(crate) carried_bytes: AtomicU64,
 }
 
 impl Counters {
-    pub(super) fn lock(&self) -> MutexGuard<'_, LinkCounts> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, LinkCounts> {
         self.counts.lock().expect(NO_PANIC)
     }
 }
 
 /// The random decisions about one frame.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct FaultDecision {
-    pub(super) lost: bool,
-    pub(super) duplicated: bool,
+pub(crate) struct FaultDecision {
+    pub(crate) lost: bool,
+    pub(crate) duplicated: bool,
     /// How the frame travels, and how its duplicate travels.
-    pub(super) ways: [Way; 2],
+    pub(crate) ways: [Way; 2],
 }
 
 /// How a frame or its copy travels.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Way {
+pub(crate) struct Way {
     /// The fraction of the jitter that applies, from 0 to 1.
-    pub(super) jitter: f64,
+    pub(crate) jitter: f64,
     /// Whether the next frame overtakes this one.
-    pub(super) overtaken: bool,
+    pub(crate) overtaken: bool,
 }
 
 /// The link from one replica to another. All connections in this direction share it.
 #[derive(Debug)]
-pub(super) struct Link {
+pub(crate) struct Link {
     fault: watch::Sender<LinkFault>,
-    pub(super) hold: watch::Sender<Hold>,
+    pub(crate) hold: watch::Sender<Hold>,
     rng: Mutex<StdRng>,
     /// When the last [turn](Self::take_turn) ends.
     busy_until: Mutex<Option<Instant>>,
-    pub(super) counters: Arc<Counters>,
+    pub(crate) counters: Arc<Counters>,
 }
 
 impl Link {
-    pub(super) fn new(seed: u64, from: NodeId, to: NodeId, counters: Arc<Counters>) -> Self {
+    pub(crate) fn new(seed: u64, from: NodeId, to: NodeId, counters: Arc<Counters>) -> Self {
         // Two odd numbers with very different bits give each link between a few replicas its own
         // seed.
         let mixed = seed
@@ -84,23 +84,23 @@ impl Link {
         }
     }
 
-    pub(super) fn set(&self, fault: LinkFault) {
+    pub(crate) fn set(&self, fault: LinkFault) {
         // Waiting pieces take new turns under the new fault.
         let mut busy_until = self.busy_until.lock().expect(NO_PANIC);
         *busy_until = None;
         self.fault.send_replace(fault);
     }
 
-    pub(super) fn fault(&self) -> LinkFault {
+    pub(crate) fn fault(&self) -> LinkFault {
         *self.fault.borrow()
     }
 
-    pub(super) fn is_silent(&self) -> bool {
+    pub(crate) fn is_silent(&self) -> bool {
         self.fault().cut == Some(LinkCut::Silent)
     }
 
     /// Reserves the throttled link for `length`, starting at `ready` or after all earlier turns. Returns the turn's end.
-    pub(super) fn take_turn(&self, ready: Instant, length: Duration) -> Instant {
+    pub(crate) fn take_turn(&self, ready: Instant, length: Duration) -> Instant {
         let mut busy_until = self.busy_until.lock().expect(NO_PANIC);
         let free = busy_until.unwrap_or(ready);
         let is_held_up = free > ready || length >= LONG_TURN;
@@ -110,13 +110,13 @@ impl Link {
     }
 
     /// Returns the fault and notifies of its changes.
-    pub(super) fn watch(&self) -> watch::Receiver<LinkFault> {
+    pub(crate) fn watch(&self) -> watch::Receiver<LinkFault> {
         self.fault.subscribe()
     }
 
     /// Draws the decisions about the next frame. Every frame draws the same number of random
     /// numbers, so the decision for the n-th frame does not depend on earlier faults.
-    pub(super) fn draw(&self, fault: &LinkFault) -> FaultDecision {
+    pub(crate) fn draw(&self, fault: &LinkFault) -> FaultDecision {
         let mut rng = self.rng.lock().expect(NO_PANIC);
         let mut way = || Way {
             jitter: rng.random(),
@@ -131,12 +131,12 @@ impl Link {
     }
 
     /// Waits until the link resets its connections.
-    pub(super) async fn until_reset(&self) {
+    pub(crate) async fn until_reset(&self) {
         self.until(|fault| fault.cut == Some(LinkCut::Reset)).await;
     }
 
     /// Waits until the link is not cut silently.
-    pub(super) async fn until_not_silent(&self) {
+    pub(crate) async fn until_not_silent(&self) {
         self.until(|fault| fault.cut != Some(LinkCut::Silent)).await;
     }
 
@@ -147,7 +147,7 @@ impl Link {
     }
 
     /// Waits as long as a hello or a welcome takes on this link.
-    pub(super) async fn pass(&self) {
+    pub(crate) async fn pass(&self) {
         let mut faults = self.watch();
         let arrived = Instant::now();
         let jitter = self.draw(&LinkFault::default()).ways[0].jitter;

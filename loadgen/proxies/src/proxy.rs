@@ -7,9 +7,9 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use super::dialers::Dialers;
-use super::link::LinkMap;
-use super::{Route, byte_proxy, frame_proxy};
+use crate::dialers::Dialers;
+use crate::link::LinkMap;
+use crate::{Route, byte_proxy, frame_proxy};
 
 /// The number of simultaneous connections through one proxy. A replica accepts 64. Other programs open up to a dozen for each
 /// peer, and as many again while a cut hides that they have closed the first ones.
@@ -19,7 +19,7 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// What a proxy passes.
 #[derive(Clone, Debug)]
-pub(crate) enum Proxy {
+pub enum Proxy {
     /// The frames of Telegraft's replicas.
     Frames,
     /// The bytes of these processes, in any protocol.
@@ -28,7 +28,7 @@ pub(crate) enum Proxy {
 
 impl Proxy {
     /// Accepts connections until this future is dropped.
-    pub(super) async fn run(self, listener: TcpListener, route: Route, links: Arc<LinkMap>) {
+    pub(crate) async fn run(self, listener: TcpListener, route: Route, links: Arc<LinkMap>) {
         let mut connections = JoinSet::new();
         loop {
             let dialer = tokio::select! {

@@ -9,12 +9,12 @@ use telegraft_cluster::raft::NodeId;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::Route;
-use super::forward::{
+use crate::Route;
+use crate::forward::{
     LinkPair, discard_while_silent, forward, read_handshake, shake_hands, wait_for_end,
 };
-use super::link::LinkMap;
-use super::queue::Queue;
+use crate::link::LinkMap;
+use crate::queue::Queue;
 
 /// The time limit for a dialer's hello. A replica has the same limit.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(2);
@@ -22,7 +22,7 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(2);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Handles one connection from its hello to its end.
-pub(super) async fn connect(
+pub(crate) async fn connect(
     mut dialer: TcpStream,
     route: Route,
     links: &LinkMap,

@@ -8,8 +8,8 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::peers::{End, Pair, SHORT_WAIT, frame, hello, welcome, within_limit};
-use super::{LinkCut, LinkFault, queue};
+use crate::peers::{End, Pair, SHORT_WAIT, frame, hello, welcome, within_limit};
+use crate::{LinkCut, LinkFault, queue};
 
 #[tokio::test]
 async fn frames_arrive_whole_and_in_order_before_the_end_of_the_connection() {

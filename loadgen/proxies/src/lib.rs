@@ -12,9 +12,13 @@
 //!
 //! That is the proxy for frames (`frame_proxy`, `forward`, `queue`). Another one passes the bytes of any
 //! protocol (`byte_proxy`), and asks the kernel who has dialed (`dialers`, `sockets`). It can also hold one connection back (`hold`).
+//!
+//! This crate may use `telegraft-cluster` and `telegraft-types`. Begin with [`FaultLinks`]. It is a crate of its own because all traffic
+//! between the replicas passes it, so it is optimised, and `telegraft-testbed` is not. It is internal: any release may change its items.
 
 mod byte_proxy;
 mod dialers;
+mod error;
 mod forward;
 mod frame_proxy;
 mod hold;
@@ -37,31 +41,11 @@ use tokio::runtime::{Builder, Handle};
 use tokio::sync::{oneshot, watch};
 use tokio::task::AbortHandle;
 
-use super::LocalError;
-pub(super) use dialers::Dialers;
+pub use dialers::{Dialers, FindDialer};
+pub use error::LinkError;
 pub use hold::Hold;
 use link::{Counters, Link, LinkMap};
-pub(super) use proxy::Proxy;
-
-/// How the replicas of a local cluster are connected.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub enum Links {
-    /// Directly, on loopback.
-    #[default]
-    Direct,
-    /// Through proxies in this process, which have their own thread. See [`LinkFault`].
-    ///
-    /// For another [`Program`](super::Program), the proxies pass bytes without knowing the protocol. What one read returns
-    /// then counts as a frame, and nothing is lost, duplicated or reordered. These proxies refuse a connection unless `/proc`
-    /// shows that a replica's own process holds it. If a program dials from a child process, use [`Links::Namespaces`].
-    Faulty {
-        /// The seed and the link's current fault determine what happens to the n-th frame of a link.
-        seed: u64,
-    },
-    /// Each replica has its own network namespace. Needs root on Linux, see
-    /// [`can_use_namespaces`](super::can_use_namespaces).
-    Namespaces,
-}
+pub use proxy::Proxy;
 
 /// The faults of a link from one replica to another; by default none. Several faults apply in this
 /// order: cut, loss, duplication, throttling, delay, reordering.
@@ -112,16 +96,14 @@ impl LinkFault {
     }
 
     /// Fails if a number is out of its range.
-    pub(super) fn check(&self) -> Result<(), LocalError> {
+    pub fn check(&self) -> Result<(), LinkError> {
         for (name, probability) in self.probabilities() {
             if !(0.0..=1.0).contains(&probability) {
-                let text = format!("a link's {name} of {probability} is not a probability");
-                return Err(LocalError::invalid(text));
+                return Err(LinkError::NoProbability(name, probability));
             }
         }
         if self.bytes_per_s == Some(0) {
-            let text = "a link of 0 bytes per second passes nothing: cut it instead";
-            return Err(LocalError::invalid(text));
+            return Err(LinkError::NoBandwidth);
         }
         Ok(())
     }
@@ -130,7 +112,7 @@ impl LinkFault {
 /// The proxies of a cluster and the links between its replicas. Dropping this closes the proxies'
 /// ports.
 #[derive(Debug)]
-pub(super) struct FaultLinks {
+pub struct FaultLinks {
     links: Arc<LinkMap>,
     counters: Arc<Counters>,
     proxy: Proxy,
@@ -150,34 +132,37 @@ struct Proxies {
 
 /// The addresses of a replica and its proxy.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Route {
-    pub(super) id: NodeId,
-    pub(super) proxy: SocketAddr,
-    pub(super) replica: SocketAddr,
+pub struct Route {
+    /// The replica.
+    pub id: NodeId,
+    /// The address that its peers know.
+    pub proxy: SocketAddr,
+    /// The address on which the replica itself listens.
+    pub replica: SocketAddr,
 }
 
 impl Route {
-    fn bind(&self) -> Result<TcpListener, LocalError> {
+    fn bind(&self) -> Result<TcpListener, LinkError> {
         let action = format!(
             "listen on {} for the proxy of replica {}",
             self.proxy, self.id
         );
-        TcpListener::bind(self.proxy).map_err(LocalError::io(action))
+        TcpListener::bind(self.proxy).map_err(LinkError::io(action))
     }
 }
 
 impl FaultLinks {
     /// Starts the proxies. The replicas from 1 to `last_id` have links.
-    pub(super) fn start(
+    pub fn start(
         seed: u64,
         last_id: NodeId,
         routes: &[Route],
         proxy: Proxy,
-    ) -> Result<Self, LocalError> {
+    ) -> Result<Self, LinkError> {
         let listening = routes.iter().map(|route| Ok((route.bind()?, *route)));
-        let listening = listening.collect::<Result<_, LocalError>>()?;
+        let listening = listening.collect::<Result<_, LinkError>>()?;
         FaultLinks::serve(seed, last_id, listening, proxy)
-            .map_err(LocalError::io("start the proxies"))
+            .map_err(LinkError::io("start the proxies"))
     }
 
     fn serve(
@@ -233,65 +218,61 @@ impl FaultLinks {
     }
 
     /// Starts the proxy of a replica that joins.
-    pub(super) fn add(&mut self, route: Route) -> Result<(), LocalError> {
+    pub fn add(&mut self, route: Route) -> Result<(), LinkError> {
         if !self.links.keys().any(|(from, _)| *from == route.id) {
-            let text = format!(
-                "the proxies have no links for replica {}: start the cluster again",
-                route.id
-            );
-            return Err(LocalError::invalid(text));
+            return Err(LinkError::UnknownReplica(route.id));
         }
         let accepting = self.accept(route.bind()?, route);
-        accepting.map_err(LocalError::io("start a proxy"))
+        accepting.map_err(LinkError::io("start a proxy"))
     }
 
     /// Ends the proxy of a replica that has left.
-    pub(super) fn remove(&mut self, id: NodeId) {
+    pub fn remove(&mut self, id: NodeId) {
         if let Some(task) = self.tasks.remove(&id) {
             task.abort();
         }
     }
 
     /// Sets the fault of a link, which also affects open connections.
-    pub(super) fn set(&self, from: NodeId, to: NodeId, fault: LinkFault) -> Result<(), LocalError> {
+    pub fn set(&self, from: NodeId, to: NodeId, fault: LinkFault) -> Result<(), LinkError> {
         let Some(link) = self.links.get(&(from, to)) else {
-            let text = format!("there is no link from replica {from} to replica {to}");
-            return Err(LocalError::invalid(text));
+            return Err(LinkError::UnknownLink(from, to));
         };
         let mut probabilities = fault.probabilities().into_iter();
         if self.dialers().is_some()
             && let Some((name, _)) = probabilities.find(|(_, probability)| *probability > 0.0)
         {
-            return Err(LocalError::invalid(format!(
-                "a link's {name} needs whole frames, and these proxies pass bytes: they can only cut, delay and throttle"
-            )));
+            return Err(LinkError::NeedsFrames(name));
         }
         link.set(fault);
         Ok(())
     }
 
     /// Returns the hold of a link, if the proxies pass bytes.
-    pub(super) fn hold(&self, from: NodeId, to: NodeId) -> Option<watch::Sender<Hold>> {
+    pub fn hold(&self, from: NodeId, to: NodeId) -> Option<watch::Sender<Hold>> {
         let link = self.dialers().and(self.links.get(&(from, to)))?;
         Some(link.hold.clone())
     }
 
-    pub(super) fn clear(&self) {
+    /// Removes the faults of all links.
+    pub fn clear(&self) {
         for link in self.links.values() {
             link.set(LinkFault::default());
         }
     }
 
-    pub(super) fn counts(&self) -> LinkCounts {
+    /// What the faults have done so far.
+    pub fn counts(&self) -> LinkCounts {
         *self.counters.lock()
     }
 
-    pub(super) fn carried_bytes(&self) -> u64 {
+    /// The bytes that all links have carried so far.
+    pub fn carried_bytes(&self) -> u64 {
         self.counters.carried_bytes.load(Ordering::Relaxed)
     }
 
     /// The processes that may dial, if the proxies pass bytes.
-    pub(super) fn dialers(&self) -> Option<&Arc<Dialers>> {
+    pub fn dialers(&self) -> Option<&Arc<Dialers>> {
         match &self.proxy {
             Proxy::Frames => None,
             Proxy::Bytes(dialers) => Some(dialers),

@@ -6,22 +6,22 @@ use std::fs;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use telegraft_cluster::raft::NodeId;
 
-use super::sockets;
-use crate::FindDialer;
-use crate::usage;
+use crate::sockets;
+
+/// Returns the replica that has dialed a proxy, from the source of the connection and the proxy's address. It may block.
+pub type FindDialer = Arc<dyn Fn(SocketAddr, SocketAddr) -> Option<NodeId> + Send + Sync>;
 
 /// The processes that may dial the proxies.
-#[derive(Default)]
-pub(crate) struct Dialers {
+pub struct Dialers {
     pids: Mutex<BTreeMap<NodeId, u32>>,
     /// The number of connections whose dialer was not found.
     unknown: AtomicU64,
-    /// Searches all machines, if the cluster spans several.
     anywhere: Option<FindDialer>,
+    group: fn(u32) -> Vec<u32>,
 }
 
 impl fmt::Debug for Dialers {
@@ -33,26 +33,29 @@ impl fmt::Debug for Dialers {
 }
 
 impl Dialers {
-    pub(crate) fn anywhere(find: FindDialer) -> Self {
+    /// `group` lists the processes in a process group. `anywhere` searches all machines, if the cluster spans several.
+    pub fn new(group: fn(u32) -> Vec<u32>, anywhere: Option<FindDialer>) -> Self {
         Dialers {
-            anywhere: Some(find),
-            ..Dialers::default()
+            pids: Mutex::default(),
+            unknown: AtomicU64::new(0),
+            anywhere,
+            group,
         }
     }
 
     /// The first process of each replica. ⚠ Hold this lock from before a process starts until its id is noted: the process may dial
     /// at once, and the search then waits.
-    pub(crate) fn pids(&self) -> MutexGuard<'_, BTreeMap<NodeId, u32>> {
+    pub fn pids(&self) -> MutexGuard<'_, BTreeMap<NodeId, u32>> {
         self.pids.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The number of connections whose dialer was not found.
-    pub(crate) fn unknown(&self) -> u64 {
+    pub fn unknown(&self) -> u64 {
         self.unknown.load(Ordering::Relaxed)
     }
 
     /// Returns the replica that has dialed `proxy` from `source`, if it still holds the socket. Blocks.
-    pub(super) fn find(&self, source: SocketAddr, proxy: SocketAddr) -> Option<NodeId> {
+    pub(crate) fn find(&self, source: SocketAddr, proxy: SocketAddr) -> Option<NodeId> {
         let found = match &self.anywhere {
             Some(find) => find(source, proxy),
             None => self.find_here(source, proxy),
@@ -63,8 +66,8 @@ impl Dialers {
         found
     }
 
-    /// Like [`find`](Self::find), among the replicas of this machine.
-    pub(crate) fn find_here(&self, source: SocketAddr, proxy: SocketAddr) -> Option<NodeId> {
+    /// Returns the replica on this machine that has dialed `proxy` from `source`, if it still holds the socket. Blocks.
+    pub fn find_here(&self, source: SocketAddr, proxy: SocketAddr) -> Option<NodeId> {
         // A socket that its process has closed has the inode 0.
         let inode = sockets::inode(source, proxy).filter(|inode| *inode != 0);
         inode.and_then(|inode| {
@@ -77,7 +80,10 @@ impl Dialers {
             let pids = self.pids().clone();
             // Try each replica's first process before the rest of its group, which takes longer to search.
             let first = pids.iter().find(|(_, pid)| holds(**pid));
-            let any = first.or_else(|| pids.iter().find(|(_, pid)| usage::group(**pid).any(holds)));
+            let any = first.or_else(|| {
+                pids.iter()
+                    .find(|(_, pid)| (self.group)(**pid).into_iter().any(holds))
+            });
             any.map(|(id, _)| *id)
         })
     }
@@ -104,7 +110,7 @@ mod tests {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
         let proxy = listener.local_addr().expect("it is bound");
         let [one, two, restarted] = [(); 3].map(|()| dialer(proxy));
-        let dialers = Dialers::default();
+        let dialers = Dialers::new(|_| Vec::new(), None);
         dialers.pids().extend([(1, one.0.id()), (2, two.0.id())]);
         let found = || [&one, &two, &restarted].map(|(_, source)| dialers.find(*source, proxy));
         assert_eq!(found(), [Some(1), Some(2), None]);

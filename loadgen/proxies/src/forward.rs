@@ -10,8 +10,8 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::link::Link;
-use super::queue::{Next, Queue};
+use crate::link::Link;
+use crate::queue::{Next, Queue};
 
 /// The time limit for a replica to accept bytes. It is longer than the dialer's own limit.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -25,13 +25,13 @@ const MAX_EARLY_BYTES: usize = MAX_FRAME_BYTES;
 
 /// The two links of a connection: `there` carries the dialer's frames, `back` the replica's answer.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct LinkPair<'a> {
-    pub(super) there: &'a Link,
-    pub(super) back: &'a Link,
+pub(crate) struct LinkPair<'a> {
+    pub(crate) there: &'a Link,
+    pub(crate) back: &'a Link,
 }
 
 /// Reads one complete frame of the handshake.
-pub(super) async fn read_handshake(
+pub(crate) async fn read_handshake(
     read: &mut (impl AsyncRead + Unpin),
     input: &mut BytesMut,
 ) -> io::Result<BytesMut> {
@@ -54,7 +54,7 @@ fn invalid(error: wire::WireError) -> io::Error {
 ///
 /// # Errors
 /// If one of the connections breaks, including the dialer's while it waits.
-pub(super) async fn shake_hands(
+pub(crate) async fn shake_hands(
     ways: LinkPair<'_>,
     dialer: &mut TcpStream,
     replica: &mut TcpStream,
@@ -76,7 +76,7 @@ pub(super) async fn shake_hands(
 }
 
 /// Waits until the stream ends or has sent far too many bytes.
-pub(super) async fn wait_for_end(read: &mut ReadHalf<'_>, input: &mut BytesMut) -> io::Error {
+pub(crate) async fn wait_for_end(read: &mut ReadHalf<'_>, input: &mut BytesMut) -> io::Error {
     while input.len() <= MAX_EARLY_BYTES {
         match read.read_buf(input).await {
             Ok(0) => return io::ErrorKind::UnexpectedEof.into(),
@@ -92,7 +92,7 @@ pub(super) async fn wait_for_end(read: &mut ReadHalf<'_>, input: &mut BytesMut) 
 ///
 /// # Errors
 /// If a connection breaks, or if the dialer sends invalid frames.
-pub(super) async fn forward(
+pub(crate) async fn forward(
     ways: LinkPair<'_>,
     dialer: &mut TcpStream,
     replica: &mut TcpStream,
@@ -121,7 +121,7 @@ pub(super) async fn forward(
 }
 
 /// Discards the dialer's bytes until the link back is not cut silently or the dialer closes.
-pub(super) async fn discard_while_silent(back: &Link, dialer: &mut ReadHalf<'_>) {
+pub(crate) async fn discard_while_silent(back: &Link, dialer: &mut ReadHalf<'_>) {
     let mut discarded = BytesMut::new();
     let discard = async {
         while matches!(dialer.read_buf(&mut discarded).await, Ok(1..)) {

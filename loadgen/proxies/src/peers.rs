@@ -13,31 +13,31 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
-use super::{FaultLinks, LinkFault, Proxy, Route};
+use crate::{FaultLinks, LinkFault, Proxy, Route};
 
 /// The time limit for operations that take a millisecond on an idle machine.
-pub(super) const LIMIT: Duration = Duration::from_secs(30);
+pub(crate) const LIMIT: Duration = Duration::from_secs(30);
 /// How long a test watches that nothing arrives.
-pub(super) const SHORT_WAIT: Duration = Duration::from_millis(200);
+pub(crate) const SHORT_WAIT: Duration = Duration::from_millis(200);
 
-pub(super) async fn within_limit<T>(what: &str, future: impl Future<Output = T>) -> T {
+pub(crate) async fn within_limit<T>(what: &str, future: impl Future<Output = T>) -> T {
     let done = timeout(LIMIT, future).await;
     done.unwrap_or_else(|_| panic!("not within {LIMIT:?}: {what}"))
 }
 
 /// Replicas 1 and 2 with the listener of replica 2 and its proxy.
-pub(super) struct Pair {
-    pub(super) links: FaultLinks,
-    pub(super) proxy: SocketAddr,
-    pub(super) replica: TcpListener,
+pub(crate) struct Pair {
+    pub(crate) links: FaultLinks,
+    pub(crate) proxy: SocketAddr,
+    pub(crate) replica: TcpListener,
 }
 
 impl Pair {
-    pub(super) async fn new() -> Pair {
+    pub(crate) async fn new() -> Pair {
         Pair::behind(Proxy::Frames).await
     }
 
-    pub(super) async fn behind(kind: Proxy) -> Pair {
+    pub(crate) async fn behind(kind: Proxy) -> Pair {
         let any = (Ipv4Addr::LOCALHOST, 0);
         let replica = TcpListener::bind(any).await.expect("a port");
         let mut listening = Vec::new();
@@ -58,12 +58,12 @@ impl Pair {
         }
     }
 
-    pub(super) fn set(&self, from: NodeId, to: NodeId, fault: LinkFault) {
+    pub(crate) fn set(&self, from: NodeId, to: NodeId, fault: LinkFault) {
         self.links.set(from, to, fault).expect("the link exists");
     }
 
     /// Dials as replica 1 and sends a hello.
-    pub(super) async fn dial(&self) -> End {
+    pub(crate) async fn dial(&self) -> End {
         let mut stream = TcpStream::connect(self.proxy).await.expect("it listens");
         let mut bytes = Vec::new();
         hello().encode(&mut bytes);
@@ -72,7 +72,7 @@ impl Pair {
     }
 
     /// Accepts a connection as replica 2 and reads the hello.
-    pub(super) async fn accept(&self) -> End {
+    pub(crate) async fn accept(&self) -> End {
         let (stream, _) = within_limit("a connection", self.replica.accept())
             .await
             .expect("it listens");
@@ -83,7 +83,7 @@ impl Pair {
     }
 
     /// Opens a connection and completes its handshake.
-    pub(super) async fn connected(&self) -> (End, End) {
+    pub(crate) async fn connected(&self) -> (End, End) {
         let mut dialer = self.dial().await;
         let mut replica = self.accept().await;
         replica.welcome().await;
@@ -92,7 +92,7 @@ impl Pair {
         (dialer, replica)
     }
 
-    pub(super) async fn wait_for_counts(&self, what: &str, holds: impl Fn(&LinkCounts) -> bool) {
+    pub(crate) async fn wait_for_counts(&self, what: &str, holds: impl Fn(&LinkCounts) -> bool) {
         within_limit(what, async {
             while !holds(&self.links.counts()) {
                 tokio::time::sleep(Duration::from_millis(1)).await;
@@ -103,13 +103,13 @@ impl Pair {
 }
 
 /// One end of a connection.
-pub(super) struct End {
-    pub(super) stream: TcpStream,
-    pub(super) input: BytesMut,
+pub(crate) struct End {
+    pub(crate) stream: TcpStream,
+    pub(crate) input: BytesMut,
 }
 
 impl End {
-    pub(super) fn new(stream: TcpStream) -> End {
+    pub(crate) fn new(stream: TcpStream) -> End {
         End {
             stream,
             input: BytesMut::new(),
@@ -117,7 +117,7 @@ impl End {
     }
 
     /// Reads the next message, or returns why there is none.
-    pub(super) async fn read<T>(
+    pub(crate) async fn read<T>(
         &mut self,
         decode: impl Fn(&mut BytesMut) -> Result<Option<T>, wire::WireError>,
     ) -> Result<T, String> {
@@ -133,39 +133,39 @@ impl End {
         }
     }
 
-    pub(super) async fn receives(&mut self, number: u64) {
+    pub(crate) async fn receives(&mut self, number: u64) {
         let received = within_limit("a frame", self.read(Frame::decode)).await;
         assert_eq!(received, Ok(frame(number, 0)));
     }
 
-    pub(super) async fn receives_nothing(&mut self) {
+    pub(crate) async fn receives_nothing(&mut self) {
         let received = timeout(SHORT_WAIT, self.read(Frame::decode)).await;
         assert!(received.is_err(), "{received:?}");
     }
 
-    pub(super) async fn is_reset(&mut self) {
+    pub(crate) async fn is_reset(&mut self) {
         let received = within_limit("an end", self.read(Frame::decode)).await;
         assert_eq!(received, Err("connection reset".to_owned()));
     }
 
-    pub(super) async fn sends(&mut self, number: u64) {
+    pub(crate) async fn sends(&mut self, number: u64) {
         self.try_send(number, 0).await.expect("it is read");
     }
 
-    pub(super) async fn try_send(&mut self, number: u64, bytes: usize) -> io::Result<()> {
+    pub(crate) async fn try_send(&mut self, number: u64, bytes: usize) -> io::Result<()> {
         let mut out = Vec::new();
         frame(number, bytes).encode(&mut out);
         self.stream.write_all(&out).await
     }
 
-    pub(super) async fn welcome(&mut self) {
+    pub(crate) async fn welcome(&mut self) {
         let mut out = Vec::new();
         welcome().encode(&mut out);
         self.stream.write_all(&out).await.expect("it is read");
     }
 }
 
-pub(super) fn hello() -> Hello {
+pub(crate) fn hello() -> Hello {
     Hello {
         cluster_id: "cluster".to_owned(),
         from: 1,
@@ -177,7 +177,7 @@ pub(super) fn hello() -> Hello {
     }
 }
 
-pub(super) fn welcome() -> Welcome {
+pub(crate) fn welcome() -> Welcome {
     Welcome::Accepted {
         directory_id: "two".to_owned(),
         url: "http://two".to_owned(),
@@ -186,7 +186,7 @@ pub(super) fn welcome() -> Welcome {
 }
 
 /// A frame with one entry of this many bytes.
-pub(super) fn frame(number: u64, bytes: usize) -> Frame {
+pub(crate) fn frame(number: u64, bytes: usize) -> Frame {
     let entry = Entry {
         index: number + 1,
         term: 1,

@@ -10,14 +10,18 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::peers::{Pair, SHORT_WAIT, within_limit};
-use super::{Hold, LinkCut, LinkFault, Proxy};
+use crate::peers::{Pair, SHORT_WAIT, within_limit};
+use crate::{Hold, LinkCut, LinkFault, Proxy};
 
 const MIB: usize = 1 << 20;
 
 /// Proxies that take this process for replica `id`.
 async fn proxies_for(id: NodeId) -> Pair {
-    let pair = Pair::behind(Proxy::Bytes(Arc::default())).await;
+    let pair = Pair::behind(Proxy::Bytes(Arc::new(crate::Dialers::new(
+        |_| Vec::new(),
+        None,
+    ))))
+    .await;
     let dialers = pair.links.dialers().expect("the proxies pass bytes");
     dialers.pids().insert(id, std::process::id());
     pair
@@ -258,7 +262,11 @@ async fn is_refused(pair: &Pair) {
 
 #[tokio::test]
 async fn a_dialer_that_is_no_replica_is_refused() {
-    let pair = Pair::behind(Proxy::Bytes(Arc::default())).await;
+    let pair = Pair::behind(Proxy::Bytes(Arc::new(crate::Dialers::new(
+        |_| Vec::new(),
+        None,
+    ))))
+    .await;
     is_refused(&pair).await;
     accepts_nothing(&pair).await;
     assert_eq!(pair.links.dialers().map(|it| it.unknown()), Some(1));
@@ -266,7 +274,11 @@ async fn a_dialer_that_is_no_replica_is_refused() {
 
 #[tokio::test]
 async fn a_process_may_dial_before_its_id_is_noted() {
-    let pair = Pair::behind(Proxy::Bytes(Arc::default())).await;
+    let pair = Pair::behind(Proxy::Bytes(Arc::new(crate::Dialers::new(
+        |_| Vec::new(),
+        None,
+    ))))
+    .await;
     let dialers = pair.links.dialers().expect("the proxies pass bytes");
     let _dialer = {
         let mut pids = dialers.pids();

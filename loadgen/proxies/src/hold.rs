@@ -31,7 +31,7 @@ pub enum Hold {
 }
 
 /// Keeps `bytes` until the hold is released, and then passes them to the receiver.
-pub(super) async fn keep(
+pub(crate) async fn keep(
     hold: &watch::Sender<Hold>,
     bytes: &[u8],
     mut sender: TcpStream,
@@ -57,7 +57,7 @@ pub(super) async fn keep(
 }
 
 /// Changes the hold from `from` to `to`. Returns false, and changes nothing, if the hold is not at `from`.
-pub(super) fn advance(hold: &watch::Sender<Hold>, from: Hold, to: Hold) -> bool {
+pub(crate) fn advance(hold: &watch::Sender<Hold>, from: Hold, to: Hold) -> bool {
     hold.send_if_modified(|step| {
         let is_due = *step == from;
         if is_due {

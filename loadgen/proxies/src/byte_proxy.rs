@@ -20,10 +20,10 @@ use tokio::sync::{Semaphore, SemaphorePermit, mpsc, watch};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::dialers::Dialers;
-use super::hold::{self, Hold};
-use super::link::{Link, LinkMap};
-use super::{LinkFault, Route};
+use crate::dialers::Dialers;
+use crate::hold::{self, Hold};
+use crate::link::{Link, LinkMap};
+use crate::{LinkFault, Route};
 
 /// The most bytes in flight in one direction of a connection. The sender waits if there are more. This allows 100 MB/s
 /// with a delay of 300 ms.
@@ -60,7 +60,7 @@ impl From<io::Error> for Halt {
 
 /// Handles one connection from its beginning to its end. ⚠ It resets a connection whose dialer it cannot find, because
 /// such a connection could bypass a cut.
-pub(super) async fn connect(
+pub(crate) async fn connect(
     mut dialer: TcpStream,
     route: Route,
     links: &LinkMap,

@@ -26,7 +26,7 @@ const REQUEST_BYTES: u32 = 72;
 const INODE_AT: usize = 84;
 
 /// Returns the inode of the socket that connects `local` with `remote`. It is 0 if no process holds the socket any more.
-pub(super) fn inode(local: SocketAddr, remote: SocketAddr) -> Option<u64> {
+pub(crate) fn inode(local: SocketAddr, remote: SocketAddr) -> Option<u64> {
     // A netlink query takes microseconds, and reading a table tens of milliseconds. But not every kernel has the query.
     ask(local, remote).ok().flatten().or_else(|| {
         let mut tables = TABLES.into_iter();

@@ -7,17 +7,17 @@ use bytes::BytesMut;
 use telegraft_cluster::node::wire::MAX_FRAME_BYTES;
 use tokio::time::Instant;
 
-use super::link::{FaultDecision, Link, Way};
-use super::{LinkCut, LinkFault};
+use crate::link::{FaultDecision, Link, Way};
+use crate::{LinkCut, LinkFault};
 
 /// The number of queued bytes at which the proxy stops reading from the dialer. A replica queues as many bytes for a
 /// peer. They last one second at 8 MB/s.
-pub(super) const MAX_QUEUED_BYTES: usize = 8 << 20;
+pub(crate) const MAX_QUEUED_BYTES: usize = 8 << 20;
 /// The number of queued frames at which the proxy stops reading. Small frames need more memory than
 /// their bytes.
 const MAX_QUEUED_FRAMES: usize = 16 << 10;
 /// How long a frame waits for another one to overtake it. A leader sends at least every 100 ms.
-pub(super) const OVERTAKING: Duration = Duration::from_millis(200);
+pub(crate) const OVERTAKING: Duration = Duration::from_millis(200);
 /// The approximate size of one write to a connection, in bytes.
 const WRITE_BYTES: usize = 512 << 10;
 
@@ -33,7 +33,7 @@ struct Queued {
 
 /// What follows after the frames that are due now.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Next {
+pub(crate) enum Next {
     /// More frames are due now.
     Now,
     /// The next frame is due at this time.
@@ -44,7 +44,7 @@ pub(super) enum Next {
 
 /// The frames of one connection on their way along its link, in their order.
 #[derive(Debug, Default)]
-pub(super) struct Queue {
+pub(crate) struct Queue {
     frames: VecDeque<Queued>,
     bytes: usize,
     /// The time at which the throttled link has carried all earlier frames.
@@ -54,16 +54,16 @@ pub(super) struct Queue {
 }
 
 impl Queue {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.frames.is_empty() && self.held.is_none()
     }
 
-    pub(super) fn has_room(&self) -> bool {
+    pub(crate) fn has_room(&self) -> bool {
         self.bytes < MAX_QUEUED_BYTES && self.frames.len() < MAX_QUEUED_FRAMES
     }
 
     /// Queues a frame that arrived at `now`.
-    pub(super) fn push(&mut self, frame: BytesMut, now: Instant, fault: &LinkFault, link: &Link) {
+    pub(crate) fn push(&mut self, frame: BytesMut, now: Instant, fault: &LinkFault, link: &Link) {
         let counters = &link.counters;
         counters.lock().frames += 1;
         if fault.cut.is_some() {
@@ -98,7 +98,7 @@ impl Queue {
 
     /// Appends the frames that are due at `now` to `out`, up to about [`WRITE_BYTES`]. The current
     /// fault decides when a frame is due, not the fault when it arrived.
-    pub(super) fn take_due(
+    pub(crate) fn take_due(
         &mut self,
         now: Instant,
         fault: &LinkFault,
@@ -180,7 +180,7 @@ impl Queue {
     }
 
     /// Drops all frames on their way, because the link is cut.
-    pub(super) fn drop_all(&mut self, link: &Link) {
+    pub(crate) fn drop_all(&mut self, link: &Link) {
         let dropped = self.frames.len() + usize::from(self.held.is_some());
         link.counters.lock().dropped_by_cuts += dropped as u64;
         *self = Queue::default();
@@ -192,7 +192,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::links::link::Counters;
+    use crate::link::Counters;
     use telegraft_types::LinkCounts;
 
     const NONE: LinkFault = LinkFault {
