@@ -98,7 +98,9 @@ impl Labels {
         line: &Line,
         marks: &[DecimalMark],
     ) -> Result<usize, Refusal> {
+        // Comparing empty keys would be slow, as in `ValueCounts`.
         self.key.clear();
+        self.key.push(END_OF_LABEL);
         for &at in &self.setting_positions {
             let label = self.columns[at].normalized_text(row.cell(at), marks[at]);
             self.key.extend_from_slice(label.as_bytes());

@@ -502,7 +502,10 @@ pub enum Unit {
 
 impl Unit {
     pub(crate) fn to_ms(self, number: f64) -> f64 {
-        number * 10_f64.powi(self as i32)
+        match self {
+            Unit::Ms => number,
+            _ => number * 10_f64.powi(self as i32),
+        }
     }
 }
 

@@ -12,8 +12,8 @@ use crate::error::Refusal;
 use crate::files::Source;
 use crate::rows::{Rows, Sieve, Skip, Skipped};
 
-/// The size of a block. It fits into a core's cache, together with the positions of its fields.
-pub(crate) const BLOCK_BYTES: usize = 128 << 10;
+/// The size of a block. With smaller ones, the threads wait for each other more often.
+pub(crate) const BLOCK_BYTES: usize = 1 << 20;
 
 /// A step for each block. It may leave notes of the type `N` for the later stages.
 ///

@@ -49,14 +49,14 @@ impl RemarkFinder {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn is_jmeter_request(&self, row: &Row<'_>) -> bool {
         self.start_position
             .is_some_and(|at| begins_number(row.cell(at)))
     }
 
     /// `width` says whether the row has as many fields as the header.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn is_comment(
         &self,
         source: &Source<'_>,
@@ -84,13 +84,13 @@ impl RemarkFinder {
     }
 
     /// Returns the position of the row's word for a total, unless the row has a trial number.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn total_position(&self, row: &Row<'_>) -> Option<usize> {
+        if !row.fields.all_bytes().any(may_have_total_word) {
+            return None;
+        }
         let mut positions = self.total_positions.iter().copied();
-        let position = positions.find(|at| {
-            may_have_total_word(row.untrimmed(*at))
-                && has_total_word(row.cell(*at), self.is_long_form)
-        })?;
+        let position = positions.find(|at| has_total_word(row.cell(*at), self.is_long_form))?;
         let is_trial_number = |at: &usize| row.cell(*at).parse::<u64>().is_ok();
         (!self.trial_positions.iter().any(is_trial_number)).then_some(position)
     }

@@ -41,7 +41,7 @@ pub(crate) enum Origin {
 /// A row with a cell for each column. A long log is read faster if only the needed cells are cut
 /// out.
 pub(crate) struct Row<'r> {
-    fields: Record<'r>,
+    pub(crate) fields: Record<'r>,
     origins: &'r [Origin],
 }
 

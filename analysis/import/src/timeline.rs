@@ -76,6 +76,8 @@ struct BusyTime {
 /// The file that is being read.
 struct OpenFile {
     requests: Vec<usize>,
+    /// For each row, its latest requests that start in the same second, as one. So most requests need no lookup.
+    latest: Vec<Option<Request>>,
     minutes: FxHashMap<u64, BusyTime>,
     /// By row and number.
     slots: FxHashMap<(usize, u64), Span>,
@@ -112,13 +114,31 @@ impl Timeline {
     }
 
     /// Adds a request of the current file.
+    #[inline]
     pub(crate) fn add(&mut self, request: Request, line: &Line) -> Result<(), Refusal> {
         let file = &mut self.current;
         if file.requests.len() <= request.row {
             file.requests.resize(request.row + 1, 0);
+            file.latest.resize(request.row + 1, None);
         }
         file.requests[request.row] += 1;
         file.add_to_step(request.logged_ns);
+        let key = |request: &Request| (request.in_flight.start_ns / SECOND_NS, request.trial);
+        match &mut file.latest[request.row] {
+            Some(latest) if key(latest) == key(&request) => {
+                latest.in_flight = latest.in_flight.hull(request.in_flight);
+                Ok(())
+            }
+            latest => {
+                let mut both = latest.replace(request).into_iter().chain([request]);
+                both.try_for_each(|request| self.record(request, line))
+            }
+        }
+    }
+
+    /// Extends the spans that contain a request. It does no harm to record a request again.
+    fn record(&mut self, request: Request, line: &Line) -> Result<(), Refusal> {
+        let file = &mut self.current;
         file.add_to_slot(request, self.max_file_slots);
         file.add_to_trial(request, self.max_file_slots);
         let span = request.in_flight;
@@ -140,6 +160,10 @@ impl Timeline {
     }
 
     pub(crate) fn end_file(&mut self) {
+        for latest in take(&mut self.current.latest).into_iter().flatten() {
+            // This adds no minute, and so no error. An earlier error has ended the pass, or cost the throughput.
+            self.record(latest, &Line::default()).ok();
+        }
         let file = take(&mut self.current);
         let slots = file.slots.into_iter();
         let trials = file.trials.into_iter().flatten();
@@ -161,6 +185,7 @@ impl Default for OpenFile {
     fn default() -> OpenFile {
         OpenFile {
             requests: Vec::new(),
+            latest: Vec::new(),
             minutes: FxHashMap::default(),
             slots: FxHashMap::default(),
             slot_doublings: 0,

@@ -1,5 +1,7 @@
 //! Counts the distinct values of a request log's column, and the blocks in which they come.
 
+use std::sync::Arc;
+
 use rustc_hash::FxHashMap;
 
 use crate::MAX_TRIALS;
@@ -9,7 +11,9 @@ use crate::rows::Rows;
 /// The distribution of a column's values. Counting stops when they are too many for a label.
 #[derive(Clone, Default)]
 pub(crate) struct ValueCounts {
-    positions: FxHashMap<String, usize>,
+    /// ⚠ These are no `String`s. An empty one points to no memory, and with AVX-512 comparing it takes as long as reading a whole row.
+    values: Vec<Arc<str>>,
+    positions: FxHashMap<Arc<str>, usize>,
     /// The number of rows with each of the column's texts.
     pub(crate) counts: Vec<usize>,
     /// The position of the previous row's value.
@@ -59,20 +63,29 @@ impl ValueCounts {
         limit: usize,
     ) -> usize {
         let mut bytes = 0;
-        for row in rows.iter() {
-            if self.counts.len() > limit {
-                break;
-            } else if let Some(previous) = self.previous
-                && column.texts[previous].as_bytes() == row.untrimmed(at)
-            {
-                self.counts[previous] += 1;
-                continue;
+        let mut rest = rows.iter();
+        while self.counts.len() <= limit {
+            let previous = self
+                .previous
+                .map(|previous| self.values[previous].as_bytes());
+            let mut equal = 0;
+            let next = rest
+                .by_ref()
+                .inspect(|_| equal += 1)
+                .find(|row| previous != Some(row.untrimmed(at)));
+            if let Some(previous) = self.previous {
+                self.counts[previous] += equal - usize::from(next.is_some());
             }
+            let Some(row) = next else {
+                break;
+            };
             let text = row.cell(at);
             let position = self.positions.get(text).copied().unwrap_or_else(|| {
                 bytes += text.len();
                 column.push(text, &row.line(rows.source));
-                self.positions.insert(text.to_owned(), self.counts.len());
+                let value: Arc<str> = text.into();
+                self.values.push(Arc::clone(&value));
+                self.positions.insert(value, self.counts.len());
                 self.counts.push(0);
                 self.counts.len() - 1
             });

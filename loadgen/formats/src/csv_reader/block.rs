@@ -154,6 +154,13 @@ impl<'b> Record<'b> {
         bytes.map_or(&[], |bytes| &self.text.as_bytes()[widened(bytes)])
     }
 
+    /// Returns the bytes of each field.
+    #[inline(always)]
+    pub fn all_bytes(self) -> impl Iterator<Item = &'b [u8]> {
+        let text = self.text.as_bytes();
+        self.fields.iter().map(|bytes| &text[widened(bytes)])
+    }
+
     /// Returns a field without the white space around it. Unlike `str::trim`, this decodes no characters in the usual case.
     #[inline(always)]
     pub fn trimmed(&self, index: usize) -> &'b str {

@@ -103,82 +103,85 @@ impl State {
             text.trim_suffix(b"\r")
         };
         let text_start = start;
-        let mut stops = Stops::new(text, self.separator, start);
-        while start < text.len() {
-            let first = block.fields.len();
-            let (end, split) = if self.is_in_bad_line {
-                let line_break = memchr::memchr2(b'\n', b'\r', &text[start..]);
-                let Some(end) = line_break.map(|at| start + at) else {
+        loop {
+            if self.is_in_bad_line {
+                let Some(at) = memchr::memchr2(b'\n', b'\r', &text[start..]) else {
                     return text.len();
                 };
-                stops = Stops::new(text, self.separator, end + 1);
-                (end, Ok(()))
-            } else {
-                self.split_record(&mut stops, start, &mut block.fields)
+                start += at + 1 + usize::from(text[start + at..].starts_with(b"\r\n"));
+                self.line += 1;
+                self.is_in_bad_line = false;
+            }
+            let Err((end, cause)) = self.split_good_records(text, &mut start, block) else {
+                return start;
             };
-            let can_grow = !block.is_last && !(is_full && start == text_start);
-            let is_incomplete = end == text.len() && can_grow;
-            if is_incomplete
-                || split.is_err()
-                || end - start >= MAX_RECORD_BYTES && !self.is_in_bad_line
-            {
-                block.fields.truncate(first);
-                self.escaped
-                    .truncate(self.escaped.partition_point(|field| *field < first));
-                if is_incomplete {
-                    break;
-                }
-                let cause = match split {
-                    // Without a line break, this is the file's last line, and it was cut off.
-                    Err(Cause::OpenQuote) if !self.spans_lines && block.is_last => {
-                        Cause::HalfWritten
-                    }
-                    Err(Cause::OpenQuote) if !self.spans_lines => Cause::TooLong(MAX_RECORD_BYTES),
-                    other => other.err().unwrap_or(Cause::TooLong(MAX_RECORD_BYTES)),
-                };
-                block
-                    .records
-                    .push(self.place(start..start, 0..0, true, Some(Box::new(cause))));
-                self.is_in_bad_line = true;
-                continue;
+            if end == text.len() && !block.is_last && !(is_full && start == text_start) {
+                return start;
             }
-            if end > start && !self.is_in_bad_line {
-                let place = self.place(
-                    start..end,
-                    first..block.fields.len(),
-                    end < text.len(),
-                    None,
-                );
-                block.records.push(place);
-                if self.spans_lines {
-                    self.line += line_breaks(&text[start..end]);
-                }
-            }
-            self.is_in_bad_line = false;
-            self.line += 1;
-            start = text.len().min(end + 1);
-            if text[end..].starts_with(b"\r\n") {
-                start = stops.next() + 1;
-            }
+            let cause = match cause {
+                // Without a line break, this is the file's last line, and it was cut off.
+                Cause::OpenQuote if !self.spans_lines && block.is_last => Cause::HalfWritten,
+                Cause::OpenQuote if !self.spans_lines => Cause::TooLong(MAX_RECORD_BYTES),
+                other => other,
+            };
+            block.records.push(Place {
+                line: self.line,
+                bytes: narrowed(start..start),
+                fields: 0..0,
+                has_line_break: true,
+                error: Some(Box::new(cause)),
+            });
+            self.is_in_bad_line = true;
         }
-        start
     }
 
-    #[inline(always)]
-    fn place(
-        &self,
-        bytes: Range<usize>,
-        fields: Range<usize>,
-        has_line_break: bool,
-        error: Option<Box<Cause>>,
-    ) -> Place {
-        Place {
-            line: self.line,
-            bytes: narrowed(bytes),
-            fields: narrowed(fields),
-            has_line_break,
-            error,
+    /// Moves `start` to the end of the text, or to a record that is bad or incomplete. Of that one, it returns where splitting
+    /// has stopped, and the error if no more text follows.
+    #[inline(never)]
+    fn split_good_records(
+        &mut self,
+        text: &[u8],
+        start: &mut usize,
+        block: &mut Block,
+    ) -> Result<(), (usize, Cause)> {
+        let mut stops = Stops::new(text, self.separator, *start);
+        while *start < text.len() {
+            let (first, escaped) = (block.fields.len(), self.escaped.len());
+            let split = self
+                .split_record(&mut stops, *start, &mut block.fields)
+                .and_then(|end| {
+                    if block.fields.len() - first >= MAX_FIELDS {
+                        Err((end, Cause::TooManyFields(MAX_FIELDS)))
+                    } else if end - *start >= MAX_RECORD_BYTES
+                        || end == text.len() && !block.is_last
+                    {
+                        Err((end, Cause::TooLong(MAX_RECORD_BYTES)))
+                    } else {
+                        Ok(end)
+                    }
+                });
+            let end = split.inspect_err(|_| self.escaped.truncate(escaped))?;
+            if end > *start {
+                block.records.push(Place {
+                    line: self.line,
+                    bytes: narrowed(*start..end),
+                    fields: narrowed(first..block.fields.len()),
+                    has_line_break: end < text.len(),
+                    error: None,
+                });
+            }
+            self.line += 1 + if self.spans_lines {
+                line_breaks(&text[*start..end])
+            } else {
+                0
+            };
+            *start = match text[end..] {
+                [] => end,
+                [b'\r', b'\n', ..] => stops.next() + 1,
+                _ => end + 1,
+            };
         }
+        Ok(())
     }
 
     /// Adds the fields of the record at `start`. Returns the position of its line break or of its error, or else the length of the text.
@@ -188,35 +191,34 @@ impl State {
         stops: &mut Stops<'_>,
         mut start: usize,
         fields: &mut Vec<Range<u32>>,
-    ) -> (usize, Result<(), Cause>) {
-        let (text, separator, first) = (stops.text, stops.separator, fields.len());
+    ) -> Result<usize, (usize, Cause)> {
+        let (text, separator) = (stops.text, stops.separator);
         self.spans_lines = false;
-        let end = loop {
+        loop {
             let mut end = stops.next();
-            let mut field = start..end;
-            if text.get(end) == Some(&b'"') {
-                if end > start {
-                    return (end, Err(Cause::StrayQuote));
-                }
-                let Some(closing) = self.find_closing_quote(stops, fields.len()) else {
-                    return (text.len(), Err(Cause::OpenQuote));
-                };
-                (field, end) = (start + 1..closing, stops.next());
-                let is_padding = |byte: &u8| matches!(byte, b' ' | b'\t');
-                if text.get(end) == Some(&b'"') || !text[closing + 1..end].iter().all(is_padding) {
-                    return (closing, Err(Cause::StrayQuote));
-                }
+            while text.get(end) == Some(&separator) {
+                fields.push(narrowed(start..end));
+                (start, end) = (end + 1, stops.next());
             }
-            fields.push(narrowed(field));
-            if text.get(end) != Some(&separator) {
-                break end;
+            if text.get(end) != Some(&b'"') {
+                fields.push(narrowed(start..end));
+                return Ok(end);
+            } else if end > start {
+                return Err((end, Cause::StrayQuote));
+            }
+            let Some(closing) = self.find_closing_quote(stops, fields.len()) else {
+                return Err((text.len(), Cause::OpenQuote));
+            };
+            fields.push(narrowed(start + 1..closing));
+            end = stops.next();
+            let is_padding = |byte: &u8| matches!(byte, b' ' | b'\t');
+            if text.get(end) == Some(&b'"') || !text[closing + 1..end].iter().all(is_padding) {
+                return Err((closing, Cause::StrayQuote));
+            } else if text.get(end) != Some(&separator) {
+                return Ok(end);
             }
             start = end + 1;
-        };
-        if fields.len() - first >= MAX_FIELDS {
-            return (end, Err(Cause::TooManyFields(MAX_FIELDS)));
         }
-        (end, Ok(()))
     }
 
     /// Returns the position of the next quotation mark that is not doubled, in the field with this index.
@@ -258,23 +260,21 @@ struct Stops<'t> {
 
 impl<'t> Stops<'t> {
     fn new(text: &'t [u8], separator: u8, start: usize) -> Self {
+        let (searched, bits) = search(text, start, separator);
         Stops {
             text,
             separator,
-            searched: start,
-            bits: find_stops(&text[start..], separator),
+            searched,
+            bits,
         }
     }
 
     /// Returns the next position, or the length of the text.
     #[inline(always)]
     fn next(&mut self) -> usize {
-        while self.bits == 0 {
-            self.searched += SEARCHED_BYTES;
-            let Some(rest) = self.text.get(self.searched..) else {
-                return self.text.len();
-            };
-            self.bits = find_stops(rest, self.separator);
+        if self.bits == 0 {
+            (self.searched, self.bits) =
+                search(self.text, self.searched + SEARCHED_BYTES, self.separator);
         }
         let at = self.searched + self.bits.trailing_zeros() as usize;
         self.bits &= self.bits - 1;
@@ -282,17 +282,34 @@ impl<'t> Stops<'t> {
     }
 }
 
-/// Returns a bit for each of the first bytes of a text, which is set for a stop. The compiler
-/// vectorizes the comparisons.
+/// Returns the first bytes from `start` on that have a stop, and a bit for each of their stops. The end of the text is one too.
 #[inline(never)]
-fn find_stops(text: &[u8], separator: u8) -> u64 {
+fn search(text: &[u8], mut start: usize, separator: u8) -> (usize, u64) {
+    loop {
+        let rest = text.get(start..).unwrap_or_default();
+        let bits = match rest.first_chunk() {
+            Some(bytes) => find_stops(bytes, separator),
+            None => {
+                let mut padded = [0; SEARCHED_BYTES];
+                padded[..rest.len()].copy_from_slice(rest);
+                return (
+                    text.len() - rest.len(),
+                    find_stops(&padded, separator) | 1 << rest.len(),
+                );
+            }
+        };
+        if bits != 0 {
+            return (start, bits);
+        }
+        start += SEARCHED_BYTES;
+    }
+}
+
+/// The compiler vectorizes the comparisons.
+#[inline(always)]
+fn find_stops(bytes: &[u8; SEARCHED_BYTES], separator: u8) -> u64 {
     /// Multiplying by this moves the lowest bits of eight bytes into the highest byte.
     const GATHER: u64 = 0x0102_0408_1020_4080;
-    let Some(bytes) = text.first_chunk::<SEARCHED_BYTES>() else {
-        let mut padded = [0; SEARCHED_BYTES];
-        padded[..text.len()].copy_from_slice(text);
-        return find_stops(&padded, separator);
-    };
     let mut flags = *bytes;
     for flag in &mut flags {
         let byte = *flag;

@@ -124,8 +124,8 @@ impl ParsedMinute {
         } else {
             rest.is_empty().then_some(Seconds::NONE)?
         };
-        let is_alike =
-            seconds.has_fraction == self.has_fraction && seconds.after == self.after_seconds;
+        let is_alike = seconds.has_fraction == self.has_fraction
+            && seconds.after.bytes().eq(self.after_seconds.bytes());
         is_alike.then_some(Moment {
             ns: self.moment.ns + seconds.ns,
             ..self.moment

@@ -144,12 +144,12 @@ pub(super) fn from_unix_time(number: f64, text: &str) -> Result<Moment, TimeErro
     {
         return Err(TimeError::Rounded(truncated(text)));
     }
-    // The number is positive, so this rounds down.
-    let seconds = (number / per_s) as i64 as f64;
-    let micros = ((number - seconds * per_s) / per_s * 1e6).round();
+    // The number is positive, so a cast rounds it down. That takes far less time than `floor` and `round`.
+    let seconds = (number / per_s) as i64;
+    let micros = ((number - seconds as f64 * per_s) / per_s * 1e6 + 0.5).max(0.0) as i64;
     Ok(Moment {
         clock: Clock::Utc,
-        ns: (seconds as u64 * 1_000_000 + micros as u64) * 1_000,
+        ns: (seconds * 1_000_000 + micros).cast_unsigned() * 1_000,
         date: None,
     })
 }
