@@ -7,7 +7,7 @@ use crate::column::Column;
 use crate::error::Refusal;
 use crate::files::{Line, Source};
 use crate::names::unit;
-use crate::rows::{Row, Skip, Skipped};
+use crate::rows::{Row, Rows, Skip, Skipped};
 use crate::{long_form, passes, totals};
 
 /// The row limit. All rows stay in memory.
@@ -71,12 +71,9 @@ pub(crate) fn read(
             rows += 1;
             check_size(cells.columns.len(), rows)
         };
-        passes::read(
-            from_ref(source),
-            |_| Skip::Comments,
-            &mut cells.skipped,
-            &mut [&mut |rows, ()| rows.visit(&mut add)],
-        )?;
+        let (file, skip) = (from_ref(source), |_: &Source<'_>| Skip::Comments);
+        let stage = &mut |rows: &mut Rows<'_>, (): &mut ()| rows.visit(&mut add);
+        passes::read(file, skip, &mut cells.skipped, &mut [stage])?;
         totals::remove(&mut cells, first_row, value_position.is_some(), choices);
         rows = cells.columns[0].texts.len();
     }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use rayon::prelude::*;
 use telegraft_formats::csv_reader::number::DecimalMark;
-use telegraft_formats::csv_reader::{self, Failure, Header, HeaderScore, Splitter, normal_name};
+use telegraft_formats::csv_reader::{self, Failure, Header, HeaderScore, normal_name};
 use telegraft_formats::encoding::decoder;
 use telegraft_formats::progress::Progress;
 use telegraft_formats::workload::printable;
@@ -291,11 +291,9 @@ impl Source<'_> {
     }
 
     /// Opens the file for a pass.
-    pub(crate) fn open(&self) -> Result<Splitter<Box<dyn Read + Send>>, Refusal> {
+    pub(crate) fn open(&self) -> Result<Box<dyn Read + Send>, Refusal> {
         let file = File::open(self.path).map_err(|error| self.unreadable(error))?;
-        Ok(self
-            .header
-            .split(Box::new(decoder(self.progress.count(file)))))
+        Ok(Box::new(decoder(self.progress.count(file))))
     }
 
     pub(crate) fn unreadable(&self, error: io::Error) -> Refusal {

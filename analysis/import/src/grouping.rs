@@ -16,7 +16,7 @@ use crate::failures::RowCounts;
 use crate::files::{Line, Source};
 use crate::latencies::{Latencies, PERCENTILES, statistic};
 use crate::names::{Meaning, is_missing};
-use crate::passes;
+use crate::passes::{self, Stage};
 use crate::rows::{Row, Rows, Skipped};
 use crate::starts::Starts;
 use crate::survey::Survey;
@@ -215,12 +215,9 @@ impl Grouping {
                 .map_or(Ok(()), |starts| starts.add(rows, requests))
         };
         let skip = |source: &Source<'_>| survey.cells.skipped.skip_again(source);
-        passes::read(
-            sources,
-            skip,
-            &mut Skipped::default(),
-            &mut [&mut find_groups, &mut add_latencies, &mut add_times],
-        )?;
+        let stages: &mut [Stage<'_, _>] =
+            &mut [&mut find_groups, &mut add_latencies, &mut add_times];
+        passes::read(sources, skip, &mut Skipped::default(), stages)?;
         grouping.columns = labels.columns;
         Ok(grouping)
     }

@@ -502,10 +502,7 @@ pub enum Unit {
 
 impl Unit {
     pub(crate) fn to_ms(self, number: f64) -> f64 {
-        match self {
-            Unit::Ms => number,
-            _ => number * 10_f64.powi(self as i32),
-        }
+        number * 10_f64.powi(self as i32)
     }
 }
 

@@ -25,8 +25,8 @@ pub(crate) type Stage<'a, N> =
 /// The text that no thread has taken yet.
 struct Input<'s> {
     sources: &'s [Source<'s>],
-    /// That of the first of the `sources`, once it is open.
-    splitter: Option<Splitter<Box<dyn Read + Send>>>,
+    /// The text of the first of the `sources`, once it is open.
+    open: Option<(Box<dyn Read + Send>, Splitter)>,
 }
 
 /// Takes the rows of all files through the `stages`, and adds the other lines to `skipped`.
@@ -38,9 +38,12 @@ pub(crate) fn read<N: Default>(
 ) -> Result<(), Refusal> {
     let input = Mutex::new(Input {
         sources,
-        splitter: None,
+        open: None,
     });
-    let sieve = Mutex::new(Sieve::new(skipped));
+    let sieve = Mutex::new(Sieve {
+        skipped,
+        has_rows: false,
+    });
     let stages: Vec<_> = stages.iter_mut().map(Mutex::new).collect();
     let outcome = Mutex::new(Ok(()));
     rayon::broadcast(|_| {
@@ -86,14 +89,16 @@ impl Input<'_> {
         // After an error, the block must be empty and end no file.
         block.truncate(0);
         block.is_last = false;
-        let splitter = match &mut self.splitter {
-            Some(splitter) => splitter,
-            None => self.splitter.insert(source.open()?),
+        let (text, splitter) = match &mut self.open {
+            Some(open) => open,
+            None => self
+                .open
+                .insert((source.open()?, Splitter::new(source.header.separator))),
         };
-        let read = splitter.read(block, source.block_bytes);
+        let read = splitter.read(text, block, source.block_bytes);
         if block.is_last {
             self.sources = &self.sources[1..];
-            self.splitter = None;
+            self.open = None;
         }
         read.map_err(|error| source.unreadable(error))
     }

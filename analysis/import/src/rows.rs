@@ -118,19 +118,12 @@ impl Rows<'_> {
 
 /// Removes the lines that are no rows of data from each block.
 pub(crate) struct Sieve<'s> {
-    skipped: &'s mut Skipped,
+    pub(crate) skipped: &'s mut Skipped,
     /// Whether the current file has a row so far.
-    has_rows: bool,
+    pub(crate) has_rows: bool,
 }
 
-impl<'s> Sieve<'s> {
-    pub(crate) fn new(skipped: &'s mut Skipped) -> Self {
-        Sieve {
-            skipped,
-            has_rows: false,
-        }
-    }
-
+impl Sieve<'_> {
     pub(crate) fn sift(&mut self, rows: &mut Rows<'_>, skip: Skip) -> Result<(), Refusal> {
         let source = rows.source;
         let mut result = Ok(());

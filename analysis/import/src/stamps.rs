@@ -13,7 +13,7 @@ use crate::grouping::MAX_LATENCIES;
 use crate::k6;
 use crate::names::list_contains;
 use crate::passes;
-use crate::rows::{Row, Skipped};
+use crate::rows::{Row, Rows, Skipped};
 use crate::span::SECOND_NS;
 use crate::survey::Survey;
 
@@ -134,12 +134,9 @@ impl Sessions {
         };
         source.announce_passes(1);
         let skip = |source: &Source<'_>| survey.cells.skipped.skip_again(source);
-        passes::read(
-            from_ref(source),
-            skip,
-            &mut Skipped::default(),
-            &mut [&mut |rows, ()| rows.visit(&mut add)],
-        )?;
+        let stage = &mut |rows: &mut Rows<'_>, (): &mut ()| rows.visit(&mut add);
+        let skipped = &mut Skipped::default();
+        passes::read(from_ref(source), skip, skipped, &mut [stage])?;
         // Each handshake has a row of both metrics, unless the user has removed one of them.
         let handshakes = handshakes_by_metric.into_iter().max_by_key(Vec::len);
         let mut handshakes_ns = handshakes.unwrap_or_default();

@@ -13,7 +13,7 @@ use crate::files::{Line, Source};
 use crate::metric_rows::SelectedMetric;
 use crate::named_settings::TrialFilter;
 use crate::names::Meaning;
-use crate::passes;
+use crate::passes::{self, Stage};
 use crate::rows::{Rows, Skip, Skipped};
 use crate::value_counts::ValueCounts;
 use crate::{MAX_CONFIGURATIONS, MAX_TRIALS, jmeter};
@@ -87,7 +87,6 @@ impl Survey {
                 bytes += tally.add(rows, at, &mut survey.cells.columns[at], *limit);
             }
             if bytes > MAX_MIB << 20 {
-                rows.block.truncate(0);
                 return Err(Refusal::TooWide(MAX_MIB, "MiB of text"));
             }
             Ok(())
@@ -95,11 +94,9 @@ impl Survey {
         let mut files = vec![empty_file; sources.len()];
         let mut find_marks = |rows: &mut Rows<'_>, (): &mut ()| {
             let file = &mut files[rows.source.header_line.source];
-            file.last_line = rows
-                .block
-                .records()
-                .next_back()
-                .map_or(file.last_line, |last| last.line());
+            if let Some(last) = rows.block.records().next_back() {
+                file.last_line = last.line();
+            }
             for &at in &latencies {
                 rows.iter()
                     .for_each(|row| file.evidence[at].add(row.cell(at)));
@@ -107,12 +104,8 @@ impl Survey {
             Ok(())
         };
         let skip = |_: &Source<'_>| Skip::CommentsAndTotals;
-        passes::read(
-            sources,
-            skip,
-            &mut skipped,
-            &mut [&mut count_values, &mut find_marks],
-        )?;
+        let stages: &mut [Stage<'_, _>] = &mut [&mut count_values, &mut find_marks];
+        passes::read(sources, skip, &mut skipped, stages)?;
         skipped.cut_off.append(&mut survey.cells.skipped.cut_off);
         skipped.cut_off.sort_by_key(|line| line.source);
         survey.cells.skipped = skipped;
@@ -135,11 +128,8 @@ impl Survey {
         if !line.lacks_line_break {
             return;
         }
-        let (cell, column, is_latency) = (
-            row.cell(at),
-            &self.cells.columns[at],
-            latencies.contains(&at),
-        );
+        let (cell, column) = (row.cell(at), &self.cells.columns[at]);
+        let is_latency = latencies.contains(&at);
         let is_cut_off = match source.choices.meaning(&column.name) {
             Some(Meaning::Time) => is_cut_off_time(cell, &column.texts),
             _ => is_cut_off(cell, &column.texts, is_latency),

@@ -1,5 +1,6 @@
 //! Counts the distinct values of a request log's column, and the blocks in which they come.
 
+use std::iter::zip;
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
@@ -11,8 +12,7 @@ use crate::rows::Rows;
 /// The distribution of a column's values. Counting stops when they are too many for a label.
 #[derive(Clone, Default)]
 pub(crate) struct ValueCounts {
-    /// ⚠ These are no `String`s. An empty one points to no memory, and with AVX-512 comparing it takes as long as reading a whole row.
-    values: Vec<Arc<str>>,
+    /// ⚠ The keys are no `String`s. An empty one points to no memory, and with AVX-512 comparing it takes as long as reading a whole row.
     positions: FxHashMap<Arc<str>, usize>,
     /// The number of rows with each of the column's texts.
     pub(crate) counts: Vec<usize>,
@@ -20,6 +20,15 @@ pub(crate) struct ValueCounts {
     previous: Option<usize>,
     /// The number of blocks of equal values.
     pub(crate) blocks: usize,
+}
+
+/// Most values are short, and calling `memcmp` takes longer than comparing them.
+#[inline(always)]
+fn is_same(one: &[u8], other: &[u8]) -> bool {
+    match one.len() {
+        ..8 => one.len() == other.len() && zip(one, other).all(|(one, other)| one == other),
+        _ => one == other,
+    }
 }
 
 impl ValueCounts {
@@ -67,12 +76,12 @@ impl ValueCounts {
         while self.counts.len() <= limit {
             let previous = self
                 .previous
-                .map(|previous| self.values[previous].as_bytes());
+                .map(|previous| column.texts[previous].as_bytes());
             let mut equal = 0;
             let next = rest
                 .by_ref()
                 .inspect(|_| equal += 1)
-                .find(|row| previous != Some(row.untrimmed(at)));
+                .find(|row| !previous.is_some_and(|previous| is_same(previous, row.untrimmed(at))));
             if let Some(previous) = self.previous {
                 self.counts[previous] += equal - usize::from(next.is_some());
             }
@@ -83,9 +92,7 @@ impl ValueCounts {
             let position = self.positions.get(text).copied().unwrap_or_else(|| {
                 bytes += text.len();
                 column.push(text, &row.line(rows.source));
-                let value: Arc<str> = text.into();
-                self.values.push(Arc::clone(&value));
-                self.positions.insert(value, self.counts.len());
+                self.positions.insert(text.into(), self.counts.len());
                 self.counts.push(0);
                 self.counts.len() - 1
             });

@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
-use std::io::Read;
 
 use super::Failure;
 use super::block::{Block, Record};
@@ -82,11 +81,6 @@ impl Header {
         Ok(best)
     }
 
-    /// Begins to split a text in UTF-8 that has this header, from its first line.
-    pub fn split<R: Read>(&self, text: R) -> Splitter<R> {
-        Splitter::new(text, self.separator)
-    }
-
     /// Whether a record is below the header, and not blank. It may be a bad one.
     #[inline(always)]
     pub fn is_row(&self, record: Record<'_>) -> bool {
@@ -151,18 +145,18 @@ pub(super) fn count_known_names(names: &[String], known: &[&str]) -> usize {
 
 /// Calls `visit` for each of the first `count` records of a sample.
 fn for_each_record(
-    sample: &[u8],
+    mut sample: &[u8],
     separator: u8,
     mut count: usize,
     mut visit: impl FnMut(Record<'_>),
 ) {
     /// Few records may be wanted.
     const BLOCK_BYTES: usize = 4096;
-    let mut splitter = Splitter::new(sample, separator);
+    let mut splitter = Splitter::new(separator);
     let mut block = Block::default();
     while count > 0 && !block.is_last {
         splitter
-            .read(&mut block, BLOCK_BYTES)
+            .read(&mut sample, &mut block, BLOCK_BYTES)
             .expect("a slice can be read");
         block.truncate(count);
         count -= block.records().len();

@@ -8,7 +8,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `head.rs` | the line with the column names |
-//! | `split.rs`, `block.rs` | the text as blocks of records, and their fields |
+//! | `stops.rs`, `split.rs`, `block.rs` | the text as blocks of records, and their fields |
 //! | `field.rs` | deserializing a record into a struct |
 //! | `number.rs` | numbers |
 //! | `error.rs` | errors |
@@ -19,6 +19,7 @@ mod field;
 mod head;
 pub mod number;
 mod split;
+mod stops;
 
 use std::io::{self, Read};
 
@@ -56,7 +57,8 @@ impl From<io::Error> for Failure {
 
 /// A CSV file, read row by row in bounded memory.
 pub(crate) struct CsvFile<R> {
-    splitter: Splitter<R>,
+    input: R,
+    splitter: Splitter,
     block: Block,
     /// The index of the next record in the block.
     next: usize,
@@ -107,7 +109,8 @@ pub(crate) fn open_by<R: Read>(
     let mut header = Header::find(&sample, score)?;
     header.decimal = head::decimal_mark(&sample, &header);
     Ok(CsvFile {
-        splitter: header.split(io::Cursor::new(sample).chain(input)),
+        input: io::Cursor::new(sample).chain(input),
+        splitter: Splitter::new(header.separator),
         block: Block::default(),
         next: 0,
         header,
@@ -150,7 +153,8 @@ impl<R: Read> CsvFile<R> {
                 return Ok(None);
             } else {
                 self.next = 0;
-                self.splitter.read(&mut self.block, BLOCK_BYTES)?;
+                self.splitter
+                    .read(&mut self.input, &mut self.block, BLOCK_BYTES)?;
             }
         }
         let (record, header) = (self.block.record(self.next - 1), &self.header);

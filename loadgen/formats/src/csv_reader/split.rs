@@ -9,6 +9,7 @@ use std::ops::Range;
 
 use super::block::{Block, Place};
 use super::error::Cause;
+use super::stops::Stops;
 use crate::encoding::line_breaks;
 
 /// The longest record in bytes. A message of 64 KiB fits, even if it consists of doubled quotation
@@ -21,20 +22,13 @@ const MAX_BLOCK_BYTES: usize = MAX_RECORD_BYTES + (256 << 10);
 /// The most fields of a record: the number of columns in a spreadsheet.
 const MAX_FIELDS: usize = 16_384;
 
-/// The bytes that are searched at once: one for each bit of a `u64`.
-const SEARCHED_BYTES: usize = 64;
-
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
-/// The text that is not split yet.
-pub struct Splitter<R> {
-    input: R,
-    state: State,
+/// What the blocks so far have left to the next one.
+#[derive(Default)]
+pub struct Splitter {
     /// What was read beyond the previous block.
     rest: Vec<u8>,
-}
-
-struct State {
     separator: u8,
     /// The number of the line at which splitting continues.
     line: u64,
@@ -46,19 +40,13 @@ struct State {
     spans_lines: bool,
 }
 
-impl<R: Read> Splitter<R> {
-    pub(super) fn new(input: R, separator: u8) -> Self {
-        let state = State {
+impl Splitter {
+    /// Begins at the first line of a text in UTF-8.
+    pub fn new(separator: u8) -> Self {
+        Splitter {
             separator,
             line: 1,
-            is_in_bad_line: false,
-            escaped: Vec::new(),
-            spans_lines: false,
-        };
-        Splitter {
-            input,
-            state,
-            rest: Vec::new(),
+            ..Splitter::default()
         }
     }
 
@@ -66,7 +54,7 @@ impl<R: Read> Splitter<R> {
     ///
     /// # Errors
     /// The file cannot be read.
-    pub fn read(&mut self, block: &mut Block, bytes: usize) -> io::Result<()> {
+    pub fn read(&mut self, input: impl Read, block: &mut Block, bytes: usize) -> io::Result<()> {
         block.fields.clear();
         block.records.clear();
         let mut text = take(&mut block.text).into_bytes();
@@ -74,22 +62,16 @@ impl<R: Read> Splitter<R> {
         text.append(&mut self.rest);
         let bytes = bytes.min(MAX_BLOCK_BYTES - text.len());
         text.reserve(bytes);
-        block.is_last = (&mut self.input)
-            .take(bytes as u64)
-            .read_to_end(&mut text)?
-            == 0;
-        let used = self.state.split(&text, block);
+        block.is_last = input.take(bytes as u64).read_to_end(&mut text)? == 0;
+        let used = self.split(&text, block);
         self.rest.extend(text.drain(used..));
         block.set_text(text);
-        self.state
-            .escaped
-            .drain(..)
-            .for_each(|field| block.unescape(field));
+        for field in self.escaped.drain(..) {
+            block.unescape(field);
+        }
         Ok(())
     }
-}
 
-impl State {
     /// Adds the complete records of a text to the block. Returns the length of the text that needs no further look.
     fn split(&mut self, text: &[u8], block: &mut Block) -> usize {
         // The decoder has removed one byte-order mark. Some programs write a second.
@@ -147,19 +129,17 @@ impl State {
         let mut stops = Stops::new(text, self.separator, *start);
         while *start < text.len() {
             let (first, escaped) = (block.fields.len(), self.escaped.len());
-            let split = self
-                .split_record(&mut stops, *start, &mut block.fields)
-                .and_then(|end| {
-                    if block.fields.len() - first >= MAX_FIELDS {
-                        Err((end, Cause::TooManyFields(MAX_FIELDS)))
-                    } else if end - *start >= MAX_RECORD_BYTES
-                        || end == text.len() && !block.is_last
-                    {
-                        Err((end, Cause::TooLong(MAX_RECORD_BYTES)))
-                    } else {
-                        Ok(end)
-                    }
-                });
+            let split = match self.split_record(&mut stops, *start, &mut block.fields) {
+                Ok(end) if block.fields.len() - first >= MAX_FIELDS => {
+                    Err((end, Cause::TooManyFields(MAX_FIELDS)))
+                }
+                Ok(end)
+                    if end - *start >= MAX_RECORD_BYTES || end == text.len() && !block.is_last =>
+                {
+                    Err((end, Cause::TooLong(MAX_RECORD_BYTES)))
+                }
+                other => other,
+            };
             let end = split.inspect_err(|_| self.escaped.truncate(escaped))?;
             if end > *start {
                 block.records.push(Place {
@@ -170,11 +150,10 @@ impl State {
                     error: None,
                 });
             }
-            self.line += 1 + if self.spans_lines {
-                line_breaks(&text[*start..end])
-            } else {
-                0
-            };
+            self.line += 1;
+            if self.spans_lines {
+                self.line += line_breaks(&text[*start..end]);
+            }
             *start = match text[end..] {
                 [] => end,
                 [b'\r', b'\n', ..] => stops.next() + 1,
@@ -192,7 +171,7 @@ impl State {
         mut start: usize,
         fields: &mut Vec<Range<u32>>,
     ) -> Result<usize, (usize, Cause)> {
-        let (text, separator) = (stops.text, stops.separator);
+        let (text, separator) = (stops.text, self.separator);
         self.spans_lines = false;
         loop {
             let mut end = stops.next();
@@ -245,78 +224,4 @@ impl State {
 #[inline(always)]
 fn narrowed(range: Range<usize>) -> Range<u32> {
     range.start as u32..range.end as u32
-}
-
-/// The positions of the separators, quotation marks and line breaks in a text. A branch for each
-/// byte would be mispredicted at most fields.
-struct Stops<'t> {
-    text: &'t [u8],
-    separator: u8,
-    /// The start of the bytes that were searched last.
-    searched: usize,
-    /// A bit for each stop among them that is not returned yet.
-    bits: u64,
-}
-
-impl<'t> Stops<'t> {
-    fn new(text: &'t [u8], separator: u8, start: usize) -> Self {
-        let (searched, bits) = search(text, start, separator);
-        Stops {
-            text,
-            separator,
-            searched,
-            bits,
-        }
-    }
-
-    /// Returns the next position, or the length of the text.
-    #[inline(always)]
-    fn next(&mut self) -> usize {
-        if self.bits == 0 {
-            (self.searched, self.bits) =
-                search(self.text, self.searched + SEARCHED_BYTES, self.separator);
-        }
-        let at = self.searched + self.bits.trailing_zeros() as usize;
-        self.bits &= self.bits - 1;
-        at
-    }
-}
-
-/// Returns the first bytes from `start` on that have a stop, and a bit for each of their stops. The end of the text is one too.
-#[inline(never)]
-fn search(text: &[u8], mut start: usize, separator: u8) -> (usize, u64) {
-    loop {
-        let rest = text.get(start..).unwrap_or_default();
-        let bits = match rest.first_chunk() {
-            Some(bytes) => find_stops(bytes, separator),
-            None => {
-                let mut padded = [0; SEARCHED_BYTES];
-                padded[..rest.len()].copy_from_slice(rest);
-                return (
-                    text.len() - rest.len(),
-                    find_stops(&padded, separator) | 1 << rest.len(),
-                );
-            }
-        };
-        if bits != 0 {
-            return (start, bits);
-        }
-        start += SEARCHED_BYTES;
-    }
-}
-
-/// The compiler vectorizes the comparisons.
-#[inline(always)]
-fn find_stops(bytes: &[u8; SEARCHED_BYTES], separator: u8) -> u64 {
-    /// Multiplying by this moves the lowest bits of eight bytes into the highest byte.
-    const GATHER: u64 = 0x0102_0408_1020_4080;
-    let mut flags = *bytes;
-    for flag in &mut flags {
-        let byte = *flag;
-        *flag = u8::from((byte == separator) | (byte == b'"') | (byte == b'\n') | (byte == b'\r'));
-    }
-    let (words, _) = flags.as_chunks::<8>();
-    words.iter().rfold(0, |bits, word| {
-        (bits << 8) | (u64::from_le_bytes(*word).wrapping_mul(GATHER) >> 56)
-    })
 }

@@ -134,7 +134,7 @@ pub(super) fn offset(number: f64, text: &str, is_recording: bool) -> Result<Mome
 pub(super) fn from_unix_time(number: f64, text: &str) -> Result<Moment, TimeError> {
     let per_s = UNITS_PER_S
         .into_iter()
-        .find(|per_s| UNIX_S.contains(&(number / per_s)))
+        .find(|per_s| (UNIX_S.start * per_s..UNIX_S.end * per_s).contains(&number))
         .ok_or_else(|| TimeError::Unix(truncated(text)))?;
     // Spreadsheets save 1772368205123 as 1.77237E+12, which is half an hour off.
     let first = text.as_bytes().first_chunk::<SECOND_DIGITS>();
@@ -145,11 +145,16 @@ pub(super) fn from_unix_time(number: f64, text: &str) -> Result<Moment, TimeErro
         return Err(TimeError::Rounded(truncated(text)));
     }
     // The number is positive, so a cast rounds it down. That takes far less time than `floor` and `round`.
-    let seconds = (number / per_s) as i64;
-    let micros = ((number - seconds as f64 * per_s) / per_s * 1e6 + 0.5).max(0.0) as i64;
+    let micros = if per_s == 1e3 && number == number as i64 as f64 {
+        number as i64 * 1_000
+    } else {
+        let seconds = (number / per_s) as i64;
+        let fraction = (number - seconds as f64 * per_s) / per_s;
+        seconds * 1_000_000 + (fraction * 1e6 + 0.5) as i64
+    };
     Ok(Moment {
         clock: Clock::Utc,
-        ns: (seconds * 1_000_000 + micros).cast_unsigned() * 1_000,
+        ns: micros.cast_unsigned() * 1_000,
         date: None,
     })
 }
