@@ -206,7 +206,8 @@ fn export(args: &Args, histories: &[PathBuf]) -> Result<Exit, Failure> {
 
 fn check_one(args: &Args, path: &Path, stop: &AtomicBool) -> Result<Verdict, HistoryError> {
     let bytes = fs::metadata(path).map_or(0, |metadata| metadata.len());
-    let bar = Progress::new(bytes);
+    let file_name = path.file_name().unwrap_or_default();
+    let bar = Progress::new(&file_name.to_string_lossy(), bytes);
     let progress = |read| bar.set(read);
     let options = CheckOptions {
         max_explained: args.explain,

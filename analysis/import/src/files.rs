@@ -81,7 +81,7 @@ pub(crate) struct Source<'a> {
     pub(crate) remarks: RemarkFinder,
     /// The size of the blocks in which it is read.
     pub(crate) block_bytes: usize,
-    /// That of all files together.
+    /// The progress bar, which all files share.
     progress: Progress,
 }
 
@@ -91,7 +91,7 @@ pub(crate) fn open<'a>(
     choices: &'a Choices,
     block_bytes: usize,
 ) -> Result<(Vec<Source<'a>>, Vec<Column>), Refusal> {
-    let progress = Progress::new(0);
+    let progress = Progress::new("the requests", 0);
     let mut sources = Vec::new();
     let mut columns = Vec::new();
     let mut seen = HashSet::new();

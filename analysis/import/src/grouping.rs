@@ -218,6 +218,10 @@ impl Grouping {
         let stages: &mut [Stage<'_, _>] =
             &mut [&mut find_groups, &mut add_latencies, &mut add_times];
         passes::read(sources, skip, &mut Skipped::default(), stages)?;
+        // The files may have been emptied since the first pass.
+        if grouping.groups.is_empty() {
+            return Err(Refusal::NoRows);
+        }
         grouping.columns = labels.columns;
         Ok(grouping)
     }

@@ -17,8 +17,8 @@ pub(crate) const BLOCK_BYTES: usize = 1 << 20;
 
 /// A step for each block. It may leave notes of the type `N` for the later stages.
 ///
-/// ⚠ A stage that refuses a row must remove it and the rows after it. The later stages still see the rows before it, and their errors
-/// win. So the error is that of the first bad row.
+/// ⚠ If a later stage can fail too, a stage that refuses a row must remove it and the rows after it. The later stages still see the
+/// rows before it, and their errors win. So the error is that of the first bad row.
 pub(crate) type Stage<'a, N> =
     &'a mut (dyn FnMut(&mut Rows<'_>, &mut N) -> Result<(), Refusal> + Send);
 

@@ -73,6 +73,22 @@ fn read(
     table.map_err(|error| error.to_string())
 }
 
+#[test]
+fn a_total_that_begins_with_a_unit_is_no_request() {
+    let directory = tempfile::tempdir().unwrap();
+    let paths = [directory.path().join("log.csv")];
+    fs::write(
+        &paths[0],
+        "op,latency_ms\nsend,5\nsend,7\nms total,12\nms (mean),6\n",
+    )
+    .unwrap();
+    let mut choices: Choices = "latency=latency_ms".parse().unwrap();
+    choices.each_row = Some(RowKind::Request);
+    let log = RunTable::read(&paths, &choices).unwrap();
+    let lines: Vec<u64> = log.skipped.remarks.iter().map(|line| line.number).collect();
+    assert_eq!(lines, [4, 5]);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
 

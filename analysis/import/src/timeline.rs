@@ -161,7 +161,7 @@ impl Timeline {
 
     pub(crate) fn end_file(&mut self) {
         for latest in take(&mut self.current.latest).into_iter().flatten() {
-            // This adds no minute, and so no error. An earlier error has ended the pass, or cost the throughput.
+            // Its minute is counted already, so this cannot exceed the limit.
             self.record(latest, &Line::default()).ok();
         }
         let file = take(&mut self.current);

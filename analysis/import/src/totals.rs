@@ -34,30 +34,18 @@ const SUM_TOLERANCE: f64 = 0.01;
 /// A cheap test before [`has_total_word`], which nearly all cells of a long log fail.
 #[inline(always)]
 pub(crate) fn may_have_total_word(cell: &[u8]) -> bool {
-    // The first three letters, in lower case.
-    let key = |word: &[u8]| u32::from_le_bytes([word[0], word[1], word[2], 0]) | 0x20_2020;
-    match cell {
-        [first, _, _, ..] if first.is_ascii_alphabetic() => {
-            key(cell) == key(b"grand")
-                || TOTALS.iter().any(|word| key(word.as_bytes()) == key(cell))
-        }
-        [first, _, _, ..] => !first.is_ascii_digit(),
-        _ => false,
-    }
-}
-
-/// Whether a cell has a word for a total. In a `metric,value` table, `mean` is a metric instead.
-pub(crate) fn has_total_word(cell: &str, is_long_form: bool) -> bool {
-    if cell.bytes().any(|byte| byte.is_ascii_digit()) {
-        return false;
-    }
     let is_listed = |piece: &[u8]| {
         TOTALS
             .iter()
             .any(|word| piece.eq_ignore_ascii_case(word.as_bytes()))
     };
-    let mut pieces = cell.as_bytes().split(|byte| !byte.is_ascii_alphabetic());
-    if !pieces.any(is_listed) {
+    let mut pieces = cell.split(|byte| !byte.is_ascii_alphabetic());
+    !cell.first().is_none_or(u8::is_ascii_digit) && pieces.any(is_listed)
+}
+
+/// Whether a cell has a word for a total. In a `metric,value` table, `mean` is a metric instead.
+pub(crate) fn has_total_word(cell: &str, is_long_form: bool) -> bool {
+    if !may_have_total_word(cell.as_bytes()) || cell.bytes().any(|byte| byte.is_ascii_digit()) {
         return false;
     }
     let words = Words::split(cell);

@@ -1,4 +1,4 @@
-//! Counts the distinct values of a request log's column, and the blocks in which they come.
+//! Counts the distinct values of a request log's column, and how often the value changes.
 
 use std::iter::zip;
 use std::sync::Arc;

@@ -67,7 +67,7 @@ mod storage;
 pub use error::{NodeError, OptionsError};
 pub use handle::Node;
 pub use peers::loss::Loss;
-/// The proxies of `telegraft-testbed` read the frames between replicas.
+/// The crate `telegraft-proxies` reads the frames between replicas.
 #[doc(hidden)]
 pub use peers::wire;
 pub use run::{http_threads, run};

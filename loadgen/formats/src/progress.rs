@@ -21,10 +21,12 @@ pub fn show() {
 pub struct Progress(ProgressBar);
 
 impl Progress {
-    /// Begins a reading of this many bytes.
-    pub fn new(bytes: u64) -> Progress {
-        let style = ProgressStyle::with_template("Reading [{bar:30}] {percent} %, {eta} left");
+    /// Begins to read `what`, which has this many bytes.
+    pub fn new(what: &str, bytes: u64) -> Progress {
+        let style =
+            ProgressStyle::with_template("Reading {msg} [{bar:30}] {percent} %, {eta} left");
         let bar = ProgressBar::with_draw_target(Some(bytes), ProgressDrawTarget::hidden());
+        bar.set_message(what.escape_debug().to_string());
         Progress(bar.with_style(style.expect("the template is valid")))
     }
 
@@ -35,8 +37,9 @@ impl Progress {
 
     /// Says how many bytes are read.
     pub fn set(&self, bytes: u64) {
-        // indicatif draws on stderr only if that is a terminal.
-        if IS_SHOWN.load(Ordering::Relaxed) && self.0.is_hidden() && self.0.elapsed() > DELAY {
+        // A pipe has no length. indicatif draws on stderr only if that is a terminal.
+        let is_wanted = IS_SHOWN.load(Ordering::Relaxed) && self.0.length() > Some(0);
+        if is_wanted && self.0.is_hidden() && self.0.elapsed() > DELAY {
             self.0.set_draw_target(ProgressDrawTarget::stderr());
         }
         self.0.set_position(bytes);

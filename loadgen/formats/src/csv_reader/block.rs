@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::error::Cause;
 
-/// The records that one read has completed. Empty lines are none.
+/// The records that one read has completed. An empty line is not a record.
 #[derive(Default)]
 pub struct Block {
     /// It has a `?` for each byte that is not UTF-8, so that the other records can be read.

@@ -143,6 +143,11 @@ fn in_any_notation(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
         && let Ok(number) = text.parse()
     {
         return Ok(number);
+    } else if decimal == Some(',')
+        && !text.contains('.')
+        && let Ok(number) = text.replace(',', ".").parse()
+    {
+        return Ok(number);
     }
     let text = text.trim();
     if text.is_empty() {

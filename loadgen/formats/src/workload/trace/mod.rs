@@ -139,7 +139,8 @@ pub fn read_selected(
         path: path.to_owned(),
         source,
     })?;
-    let progress = Progress::new(file.metadata().map_or(0, |metadata| metadata.len()));
+    let bytes = file.metadata().map_or(0, |metadata| metadata.len());
+    let progress = Progress::new("the recording", bytes);
     parse::parse(progress.count(file), selection, send_bytes, MAX_LINES)
         .map_err(|error| error.in_file(path))
 }

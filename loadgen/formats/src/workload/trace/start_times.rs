@@ -1,6 +1,8 @@
 //! The times in a request log. They are written like those of an export, but no option says more
 //! about them, and only their differences matter.
 
+use rustc_hash::FxHashMap;
+
 use super::date_order::WrittenDate;
 use super::time::{self, Clock, Moment, TICKS, TimeError};
 use crate::csv_reader::number::real;
@@ -8,6 +10,9 @@ use crate::csv_reader::truncated;
 
 /// The digits of a fraction of a second, down to nanoseconds.
 const MAX_FRACTION_DIGITS: usize = 9;
+
+/// The most parsed minutes that are kept: about ten weeks.
+const MAX_MINUTES: usize = 100_000;
 
 /// Why a cell is no start of a request.
 #[derive(Debug, thiserror::Error)]
@@ -35,13 +40,14 @@ pub struct StartTimes {
     clock: Option<Clock>,
     /// The first date of the current file.
     first_date: Option<WrittenDate>,
-    /// Parsing a date is slow, and most requests start in the same minute as the one before.
-    last_minute: Option<ParsedMinute>,
+    /// The times so far, by their text before the seconds. Parsing a date is slow, and many requests start in the same minute.
+    minutes: FxHashMap<String, ParsedMinute>,
+    /// The length of the newest key.
+    minute_bytes: usize,
 }
 
 /// A date and time without its seconds.
 struct ParsedMinute {
-    before_seconds: String,
     has_fraction: bool,
     after_seconds: String,
     moment: Moment,
@@ -86,50 +92,43 @@ impl StartTimes {
 
     #[inline(always)]
     fn moment(&mut self, text: &str) -> Result<Moment, TimeError> {
-        if let Some(moment) = self.last_minute.as_ref().and_then(|last| last.read(text)) {
-            return Ok(moment);
+        if let Some((before, rest)) = text.split_at_checked(self.minute_bytes)
+            && let Some(minute) = self.minutes.get(before)
+            && let Some(seconds) = if before.ends_with(':') {
+                Seconds::read(rest)
+            } else {
+                rest.is_empty().then_some(Seconds::NONE)
+            }
+            && seconds.has_fraction == minute.has_fraction
+            && seconds.after.bytes().eq(minute.after_seconds.bytes())
+        {
+            let ns = minute.moment.ns + seconds.ns;
+            return Ok(Moment {
+                ns,
+                ..minute.moment
+            });
         }
         // A Unix time has so many digits that its decimal mark is never ambiguous.
         match real(text, Some('.')) {
             Ok(number) if TICKS.contains(&number) => Err(TimeError::Ticks(truncated(text))),
             Ok(number) => time::from_unix_time(number, text),
-            Err(_) => {
-                let moment = time::parse_date_time(text)?;
-                self.last_minute = Some(ParsedMinute::new(text, moment));
-                Ok(moment)
-            }
+            Err(_) => time::parse_date_time(text).inspect(|moment| self.keep(text, *moment)),
         }
     }
-}
 
-impl ParsedMinute {
-    fn new(text: &str, moment: Moment) -> ParsedMinute {
+    fn keep(&mut self, text: &str, mut moment: Moment) {
+        if self.minutes.len() == MAX_MINUTES {
+            self.minutes.clear();
+        }
         let (before, seconds) = find_seconds(text).unwrap_or((text, Seconds::NONE));
-        ParsedMinute {
-            before_seconds: before.to_owned(),
+        moment.ns -= seconds.ns;
+        let minute = ParsedMinute {
             has_fraction: seconds.has_fraction,
             after_seconds: seconds.after.to_owned(),
-            moment: Moment {
-                ns: moment.ns - seconds.ns,
-                ..moment
-            },
-        }
-    }
-
-    /// Returns the time of a text that differs only in its seconds.
-    fn read(&self, text: &str) -> Option<Moment> {
-        let rest = text.strip_prefix(&self.before_seconds)?;
-        let seconds = if self.before_seconds.ends_with(':') {
-            Seconds::read(rest)?
-        } else {
-            rest.is_empty().then_some(Seconds::NONE)?
+            moment,
         };
-        let is_alike = seconds.has_fraction == self.has_fraction
-            && seconds.after.bytes().eq(self.after_seconds.bytes());
-        is_alike.then_some(Moment {
-            ns: self.moment.ns + seconds.ns,
-            ..self.moment
-        })
+        self.minute_bytes = before.len();
+        self.minutes.insert(before.to_owned(), minute);
     }
 }
 
@@ -177,5 +176,33 @@ impl Seconds<'_> {
             has_fraction: count > 0,
             after: &text[if count > 0 { count + 3 } else { 2 }..],
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_kept_minute_gives_the_time_of_the_parser() {
+        let texts = [
+            "2026-03-01T12:00:07.25Z",
+            "2026-03-01T12:01:59.000000001Z",
+            "2026-03-01T12:00:09.5Z",
+            "2026-03-01T12:00:09Z",
+            "2026-03-01T12:00:09.5+02:00",
+            "2026-03-01T12:00:60Z",
+            "2026-03-01 12:00",
+            "2026-03-01 12:00:31",
+            "2026-03-01 12:00:32,125",
+            "2026-03-01 12:00:3",
+            "3/1/2026 1:02:03 PM",
+            "3/1/2026 1:02:04 AM",
+        ];
+        let mut times = StartTimes::default();
+        for text in texts.iter().chain(texts.iter().rev()) {
+            let parsed = time::parse_date_time(text).map(|moment| moment.ns);
+            assert_eq!(times.moment(text).map(|moment| moment.ns), parsed, "{text}");
+        }
     }
 }
