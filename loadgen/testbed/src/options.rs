@@ -22,7 +22,7 @@ pub enum Links {
     /// Directly, on loopback.
     #[default]
     Direct,
-    /// Through proxies in this process, which have their own thread. See [`LinkFault`].
+    /// Through proxies in this process, which have their own thread. See [`LinkFault`](super::LinkFault).
     ///
     /// For another [`Program`](super::Program), the proxies pass bytes without knowing the protocol. What one read returns
     /// then counts as a frame, and nothing is lost, duplicated or reordered. These proxies refuse a connection unless `/proc`
