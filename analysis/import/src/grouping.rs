@@ -98,7 +98,7 @@ impl Labels {
         line: &Line,
         marks: &[DecimalMark],
     ) -> Result<usize, Refusal> {
-        // Comparing empty keys would be slow, as in `ValueCounts`.
+        // The key is never empty, because `memcmp` is slow on an empty `Vec` (see `ValueCounts`).
         self.key.clear();
         self.key.push(END_OF_LABEL);
         for &at in &self.setting_positions {

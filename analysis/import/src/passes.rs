@@ -12,7 +12,7 @@ use crate::error::Refusal;
 use crate::files::Source;
 use crate::rows::{Rows, Sieve, Skip, Skipped};
 
-/// The size of a block. With smaller ones, the threads wait for each other more often.
+/// The size of a block, in bytes. With smaller ones, the threads wait for each other more often.
 pub(crate) const BLOCK_BYTES: usize = 1 << 20;
 
 /// A step for each block. It may leave notes of the type `N` for the later stages.

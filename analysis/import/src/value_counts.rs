@@ -12,7 +12,8 @@ use crate::rows::Rows;
 /// The distribution of a column's values. Counting stops when they are too many for a label.
 #[derive(Clone, Default)]
 pub(crate) struct ValueCounts {
-    /// ⚠ The keys are no `String`s. An empty one points to no memory, and with AVX-512 comparing it takes as long as reading a whole row.
+    /// ⚠ Do not use `String` as the key. An empty `String` points to no memory, and the AVX-512 `memcmp` of glibc is very slow on such a
+    /// pointer. An empty `Arc<str>` has an allocation.
     positions: FxHashMap<Arc<str>, usize>,
     /// The number of rows with each of the column's texts.
     pub(crate) counts: Vec<usize>,

@@ -21,7 +21,7 @@ pub mod number;
 mod split;
 mod stops;
 
-use std::io::{self, Read};
+use std::io::{self, Chain, Cursor, Read};
 
 pub use block::{Block, Record};
 pub(crate) use error::CsvError;
@@ -57,7 +57,8 @@ impl From<io::Error> for Failure {
 
 /// A CSV file, read row by row in bounded memory.
 pub(crate) struct CsvFile<R> {
-    input: R,
+    /// The sample in which the header was found, and the rest of the text.
+    input: Chain<Cursor<Vec<u8>>, R>,
     splitter: Splitter,
     block: Block,
     /// The index of the next record in the block.
@@ -106,10 +107,9 @@ pub(crate) fn open_by<R: Read>(
 ) -> Result<CsvFile<impl Read + use<R>>, Failure> {
     let mut input = decoder(input);
     let sample = read_sample(&mut input)?;
-    let mut header = Header::find(&sample, score)?;
-    header.decimal = head::decimal_mark(&sample, &header);
+    let header = Header::find(&sample, score)?;
     Ok(CsvFile {
-        input: io::Cursor::new(sample).chain(input),
+        input: Cursor::new(sample).chain(input),
         splitter: Splitter::new(header.separator),
         block: Block::default(),
         next: 0,
@@ -143,6 +143,11 @@ impl<R: Read> CsvFile<R> {
     /// # Errors
     /// The file cannot be read.
     pub(crate) fn next_row(&mut self) -> io::Result<Option<(u64, Result<RawRow<'_>, Cause>)>> {
+        // Many callers need only the header, so the decimal mark is found with the first row.
+        let (sample, _) = self.input.get_ref();
+        if sample.position() == 0 {
+            self.header.decimal = head::decimal_mark(sample.get_ref(), &self.header);
+        }
         loop {
             if self.next < self.block.records.len() {
                 self.next += 1;

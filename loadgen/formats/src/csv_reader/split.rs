@@ -62,7 +62,9 @@ impl Splitter {
         text.append(&mut self.rest);
         let bytes = bytes.min(MAX_BLOCK_BYTES - text.len());
         text.reserve(bytes);
-        block.is_last = input.take(bytes as u64).read_to_end(&mut text)? == 0;
+        let read = input.take(bytes as u64).read_to_end(&mut text)?;
+        // A small file is one block. With a second, empty one, one thread would get all the work of many such files.
+        block.is_last = read == 0 || read < bytes && text.ends_with(b"\n");
         let used = self.split(&text, block);
         self.rest.extend(text.drain(used..));
         block.set_text(text);
