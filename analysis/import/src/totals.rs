@@ -31,21 +31,18 @@ const MAX_COMPARED_ROWS: usize = 20;
 /// Means get no such tolerance, because a configuration named `average` often lies near the mean.
 const SUM_TOLERANCE: f64 = 0.01;
 
-/// A cheap test before [`has_total_word`], which nearly all cells of a long log fail.
+/// A cheap test before [`has_total_word`]: a total is not a number, and each of the `TOTALS` has an l, an m or a v.
 #[inline(always)]
 pub(crate) fn may_have_total_word(cell: &[u8]) -> bool {
-    let is_listed = |piece: &[u8]| {
-        TOTALS
-            .iter()
-            .any(|word| piece.eq_ignore_ascii_case(word.as_bytes()))
-    };
-    let mut pieces = cell.split(|byte| !byte.is_ascii_alphabetic());
-    !cell.first().is_none_or(u8::is_ascii_digit) && pieces.any(is_listed)
+    let is_telling = |byte: &u8| matches!(byte, b'l' | b'm' | b'v' | b'L' | b'M' | b'V');
+    !cell.first().is_none_or(u8::is_ascii_digit) && cell.iter().any(is_telling)
 }
 
 /// Whether a cell has a word for a total. In a `metric,value` table, `mean` is a metric instead.
 pub(crate) fn has_total_word(cell: &str, is_long_form: bool) -> bool {
-    if !may_have_total_word(cell.as_bytes()) || cell.bytes().any(|byte| byte.is_ascii_digit()) {
+    let is_listed = |piece: &str| TOTALS.iter().any(|word| piece.eq_ignore_ascii_case(word));
+    let mut pieces = cell.split(|letter: char| !letter.is_ascii_alphabetic());
+    if cell.bytes().any(|byte| byte.is_ascii_digit()) || !pieces.any(is_listed) {
         return false;
     }
     let words = Words::split(cell);
@@ -325,5 +322,17 @@ impl Rounded {
 
     fn may_equal(self, other: Rounded) -> bool {
         (self.value - other.value).abs() < self.error + other.error
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_word_for_a_total_passes_the_cheap_test() {
+        for word in TOTALS {
+            assert!(may_have_total_word(word.as_bytes()), "{word}");
+        }
     }
 }
