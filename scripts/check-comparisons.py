@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Recomputes the intervals and verdicts of `telegraft compare` with SciPy.
 
-The argument is the program. The trials are those of the committed exam, with stalls added to some. The script checks:
+The argument is the program. The trials are those of a measured exam, with stalls added to some. The script checks:
 - the interval of each percentile: Student's on the logarithms of the trials' own, and their gap to the pooled one;
 - the interval of each ratio, with and without pairs, plain and with Bonferroni's correction;
 - the interval of the difference in stalled trials;
@@ -25,7 +25,7 @@ from typing import Any
 import numpy as np  # type: ignore[import-not-found, unused-ignore]
 from scipy import stats  # type: ignore[import-not-found, import-untyped, unused-ignore]
 
-EXAM = Path(__file__).parent.parent / "results/exam"
+EXAM = Path(__file__).parent.parent / "analysis/tests/data/measured/many-trials/exam"
 # The number of replicas of each side, and the trials that get a stall.
 SIDES = {"1": [2], "3": [1, 2, 3, 5, 8, 9]}
 STALL_US = 900_000

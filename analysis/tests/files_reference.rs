@@ -209,7 +209,7 @@ fn check_fields(heading: &str, written: &BTreeMap<String, BTreeSet<&'static str>
 
 #[test]
 fn the_page_has_the_fields_of_the_environment() {
-    let text = read("results/conditions/environment.json");
+    let text = read("analysis/tests/data/measured/conditions/environment.json");
     let environment: Environment = serde_json::from_str(&text).unwrap();
     check_fields("## `environment.json`", &field_types(&environment));
 

@@ -155,11 +155,40 @@ fn committed_names() -> impl Iterator<Item = &'static str> {
     })
 }
 
-/// Returns the committed run of a suite.
+/// Returns the committed run of a suite. It will be measured again, so assert only what holds for
+/// any complete run of the suite. A test that needs a certain value or finding uses [`measured`].
 fn committed(suite: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../results")
         .join(suite)
+}
+
+/// Returns some runs of a suite that an earlier version measured. They never change.
+/// `data/measured/README.md` lists them.
+fn measured(suite: &str) -> PathBuf {
+    data("measured").join(suite)
+}
+
+#[test]
+fn results_of_earlier_versions_are_reported() {
+    for (suite, version) in [
+        ("conditions", "0.1.0"),
+        ("delivery", "0.1.0"),
+        ("elections", "0.1.0"),
+        ("exam", "0.1.3"),
+        ("growth", "0.1.3"),
+        ("peers", "0.1.3"),
+        ("places", "0.1.6"),
+    ] {
+        let draft = default_draft(&[measured(suite)]).unwrap();
+        agreement::check(&draft);
+        let markdown = &draft.report().markdown;
+        let build = format!("| telegraft | {version}, revision ");
+        assert!(markdown.contains(&build), "{suite}: {markdown}");
+        for warning in ["Problem in ", "Several problems", "is damaged"] {
+            assert!(!markdown.contains(warning), "{suite}: {markdown}");
+        }
+    }
 }
 
 #[test]
@@ -581,7 +610,7 @@ fn repeated_fsync_stalls_in_the_disk_probe_are_reported() {
 
 #[test]
 fn delivery_summary_shows_delivery_latency() {
-    let draft = crate::default_draft(&[committed("delivery")]).unwrap();
+    let draft = crate::default_draft(&[measured("delivery")]).unwrap();
     let text = printed(&draft);
     assert!(text.contains("replicas  delivery p50 ms  ops/s"), "{text}");
     assert!(line_with(&text, "poll-2s", 0).contains(" 1,000 "), "{text}");

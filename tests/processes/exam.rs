@@ -76,8 +76,12 @@ async fn the_estimate_of_a_replay_includes_the_prefill_of_its_set_up() {
 
 /// A stored suite has no pilot runs, so the measured time begins with the first run.
 #[tokio::test]
-async fn the_estimate_is_within_a_fifth_of_the_committed_exam() {
-    let exam = concat!(env!("CARGO_MANIFEST_DIR"), "/results/exam");
+async fn the_estimate_is_within_a_fifth_of_a_measured_exam() {
+    // The fixture has the first and the last run of the exam, and its whole suite.
+    let exam = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/analysis/tests/data/measured/exam"
+    );
     let dir = ResultDir::open(exam.as_ref()).expect("it is committed");
     let rows = dir.read_runs().expect("it has runs").rows;
     let (_, first) = rows.first().expect("a run");

@@ -165,6 +165,20 @@ fn the_reference_has_the_keys_of_the_documents_and_no_others() {
         let document: Value = serde_json::from_str(&text).expect("it is JSON");
         add_keys(&document, "", &mut found);
     }
+    // Some members appear only with certain findings, which the committed runs may lack.
+    for suite in [
+        "conditions",
+        "delivery",
+        "elections",
+        "exam",
+        "growth",
+        "peers",
+        "places",
+    ] {
+        let text = report_json(sample("measured").join(suite));
+        let document: Value = serde_json::from_str(&text).expect("it is JSON");
+        add_keys(&document, "", &mut found);
+    }
     // No sample and no committed run has these settings.
     let dir = tempfile::tempdir().expect("a directory");
     let rows = std::fs::read_to_string(sample("well/runs.csv")).expect("a sample");

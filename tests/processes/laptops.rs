@@ -183,8 +183,11 @@ async fn the_files_that_a_mac_adds_change_nothing() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_summary_names_a_damaged_file_and_uses_none_of_its_elections() {
     let dir = TempDir::new().expect("a directory");
-    let committed = Results::open(concat!(env!("CARGO_MANIFEST_DIR"), "/results/elections"));
-    file(dir.path(), "runs.csv", &committed.text("runs.csv"));
+    let measured = Results::open(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/analysis/tests/data/measured/elections"
+    ));
+    file(dir.path(), "runs.csv", &measured.text("runs.csv"));
     let summary_with = async |elections: &str| {
         file(dir.path(), "elections.csv", elections);
         run(&["report", &path_in(dir.path(), "")])
@@ -192,7 +195,7 @@ async fn the_summary_names_a_damaged_file_and_uses_none_of_its_elections() {
             .exits_with(0)
             .stdout
     };
-    let elections = committed.text("elections.csv");
+    let elections = measured.text("elections.csv");
     let whole = summary_with(&elections).await;
     assert!(
         whole.contains("median election") && !whole.contains("damaged"),

@@ -1,5 +1,5 @@
 //! Measures the false alarm rate and the power of comparisons, on trials that are resampled from
-//! the committed runs.
+//! the runs in `tests/data/measured/many-trials/`.
 //!
 //! `cargo test --lib real_trials -- --ignored --nocapture` prints how often each simulated change
 //! passes or regresses, in 2,000 draws.
@@ -21,7 +21,7 @@ const SEED: u64 = 20_260_302;
 /// Returns the closed loops with at least eight trials that have nine readings: three statistics
 /// each for sends, reads and all operations, as in the regression check for CI.
 fn real_configurations() -> Vec<Configuration> {
-    let results = Path::new(env!("CARGO_MANIFEST_DIR")).join("../results");
+    let results = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/measured/many-trials");
     let runs = ["exam", "peers"].map(|name| results.join(name));
     let mut configurations = pairs::configurations(&Data::read(&runs).unwrap());
     for configuration in &mut configurations {

@@ -7,8 +7,8 @@ use telegraft_analysis::report::{self, Question};
 use telegraft_formats::results::{ArrivalModel, OrOther, RunRow};
 use telegraft_formats::systems::System;
 
-use crate::committed;
 use crate::fixtures::{Variant, sweep};
+use crate::{committed, measured};
 
 /// Writes `trials` trials of each configuration of the default suite, and returns their report.
 fn default_suite_report(trials: u32, out: &Path) -> String {
@@ -149,7 +149,7 @@ fn a_comparison_names_the_size_of_messages_if_that_varies() {
 
 #[test]
 fn a_summary_has_one_answer_on_latency() {
-    let draft = crate::default_draft(&[committed("growth")]).unwrap();
+    let draft = crate::default_draft(&[measured("growth")]).unwrap();
     let answers = draft.summary().answers.iter();
     assert_eq!(
         answers

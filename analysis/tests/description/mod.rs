@@ -304,7 +304,7 @@ fn a_swept_setting_is_stated_at_its_default_too() {
 #[test]
 fn no_name_of_an_open_loop_also_fits_a_closed_loop() {
     let dir = tempfile::tempdir().unwrap();
-    report::write_all(&[crate::committed("exam")], dir.path()).unwrap();
+    report::write_all(&[crate::measured("exam")], dir.path()).unwrap();
     // Six of the eight configurations of `send-only` are closed loops.
     let runs = fs::read_to_string(dir.path().join("tables/every-run.md")).unwrap();
     assert!(!set_up(&runs).contains("send-only: open loop"), "{runs}");
@@ -347,7 +347,7 @@ fn the_paper_of_a_sweep_of_sites_lists_them() {
 
 #[test]
 fn the_sites_of_a_few_rows_do_not_stand_for_all() {
-    let table = table(&query(&crate::committed("exam")), "workload");
+    let table = table(&query(&crate::measured("exam")), "workload");
     let mut entries = set_up(&table).split([';', '(']);
     let on_network = entries.find(|entry| entry.contains("the network “world”"));
     assert_eq!(
@@ -359,7 +359,7 @@ fn the_sites_of_a_few_rows_do_not_stand_for_all() {
 #[test]
 fn the_table_of_elections_describes_what_its_labels_lack() {
     let dir = tempfile::tempdir().unwrap();
-    report::write_all(&[crate::committed("elections")], dir.path()).unwrap();
+    report::write_all(&[crate::measured("elections")], dir.path()).unwrap();
     let table = fs::read_to_string(dir.path().join("tables/elections.md")).unwrap();
     let exceptions = set_up(&table).split([';', '(']);
     let for_150_ms: String = exceptions
@@ -456,7 +456,7 @@ fn a_table_by_role_says_why_another_system_has_no_cpu() {
         format: TableFormat::Markdown,
         ..TableLayout::default()
     };
-    let table = query(&crate::committed("peers")).table(&layout).unwrap();
+    let table = query(&crate::measured("peers")).table(&layout).unwrap();
     let table = String::from_utf8(table.bytes).unwrap();
     assert!(
         table.contains("The metric cpu is unknown for etcd"),

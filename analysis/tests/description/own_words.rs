@@ -5,7 +5,7 @@ use std::fs;
 use telegraft_analysis::report::query::{Query, TableFormat, TableLayout};
 
 use super::{Experiment, WORLD};
-use crate::committed;
+use crate::measured;
 use crate::query::{filtered, query};
 
 fn layout(metric: &str, renames: &[&str]) -> TableLayout {
@@ -38,7 +38,7 @@ fn error(query: &Query, renames: &[&str]) -> String {
 #[test]
 fn a_new_name_is_in_the_cells_the_caption_and_the_description() {
     let selection = filtered(
-        &committed("exam"),
+        &measured("exam"),
         "workload=failover,write-heavy replicas=3",
     );
     let table = text(&selection, &layout("p50", &["failover=crash"]));
@@ -68,7 +68,7 @@ fn a_new_name_that_contains_the_old_one_is_applied_once() {
 
 #[test]
 fn a_workloads_new_name_leaves_the_same_word_in_the_description() {
-    let selection = filtered(&committed("exam"), "workload=elections");
+    let selection = filtered(&measured("exam"), "workload=elections");
     let table = text(&selection, &layout("election-time", &["elections=idle"]));
     assert!(
         table.contains("idle workload") && table.contains("20 elections per trial"),
@@ -135,7 +135,7 @@ fn a_wrong_name_is_refused_with_the_right_ones() {
 
 #[test]
 fn a_workload_with_the_name_of_a_metric_is_not_taken_for_it() {
-    let selection = filtered(&committed("exam"), "workload=failover");
+    let selection = filtered(&measured("exam"), "workload=failover");
     let refusal = selection
         .table(&layout("failover", &["failover=crash"]))
         .unwrap_err();

@@ -5,7 +5,7 @@ use std::fs;
 use telegraft_analysis::report::query::PlotLayout;
 
 use super::{Experiment, WORLD};
-use crate::committed;
+use crate::measured;
 use crate::query::{filtered, points, query, texts};
 
 const LONG_NAMES: &str = "label,p99_ms
@@ -68,7 +68,7 @@ fn a_plot_of_any_size_has_whole_phrases_its_operation_and_its_filters() {
 #[test]
 fn a_shortened_description_keeps_no_rule_without_its_exception() {
     let selection = filtered(
-        &committed("exam"),
+        &measured("exam"),
         "workload=write-heavy,chat,community replicas=3 cpus=all transport=http durability=fsync",
     );
     let mut has_rule_by_size = Vec::new();
@@ -91,7 +91,7 @@ fn a_shortened_description_keeps_no_rule_without_its_exception() {
 #[test]
 fn a_reports_plot_file_has_the_end_of_a_long_description() {
     let dir = tempfile::tempdir().unwrap();
-    telegraft_analysis::report::write_all(&[committed("exam")], dir.path()).unwrap();
+    telegraft_analysis::report::write_all(&[measured("exam")], dir.path()).unwrap();
     let svg = fs::read_to_string(dir.path().join("plots/stages.svg")).unwrap();
     let document = roxmltree::Document::parse(&svg).unwrap();
     let nodes = document
@@ -185,7 +185,7 @@ fn a_timeline_says_why_its_line_breaks() {
         y: vec!["p99".to_owned()],
         ..PlotLayout::default()
     };
-    let selection = filtered(&committed("growth"), "workload=log-1m");
+    let selection = filtered(&measured("growth"), "workload=log-1m");
     let drawn = texts(&selection, &layout).join(" ");
     assert!(drawn.contains("a line may break at an event"), "{drawn}");
 }

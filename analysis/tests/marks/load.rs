@@ -13,8 +13,8 @@ use tempfile::TempDir;
 
 use super::Outputs;
 use super::cases::{printed, written_table};
-use crate::committed;
 use crate::fixtures::{Variant, steady_sweep};
+use crate::measured;
 use crate::query::{filtered, query, texts};
 
 const PAUSES: &str = "pauses";
@@ -120,7 +120,7 @@ fn the_notes_on_the_load_never_cost_a_plot_its_subtitle() {
         size: Some("8.5x5cm".parse().unwrap()),
         ..PlotLayout::default()
     };
-    let selection = filtered(&committed("peers"), "workload=failover,steady-sends");
+    let selection = filtered(&measured("peers"), "workload=failover,steady-sends");
     let messages = selection.plot(&layout).unwrap().messages.concat();
     assert!(
         messages.contains("no room for the notes on the set-up"),

@@ -12,7 +12,8 @@ use telegraft_formats::workload::ArrivalModel;
 use telegraft_test_support::{ensure_column, set_cells};
 
 use crate::fixtures::{Variant, sweep};
-use crate::query::{committed, filtered, query, texts};
+use crate::measured;
+use crate::query::{filtered, query, texts};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Output {
@@ -499,7 +500,7 @@ fn the_effects_get_only_the_notes_that_one_of_their_rows_needs() {
 
 #[test]
 fn a_note_names_rows_by_their_labels_if_their_settings_are_longer() {
-    let notes = table_notes(&committed("conditions"), "settings");
+    let notes = table_notes(&measured("conditions"), "settings");
     let names = "(affected: telegraft ×3, closed, 1 client; telegraft ×3, closed, 8 clients)";
     assert!(notes.contains(names), "{notes}");
 }

@@ -4,13 +4,13 @@ use std::fs;
 
 use telegraft_analysis::report::query::{TableFormat, TableLayout};
 
-use crate::committed;
 use crate::fixtures::steady_sweep;
+use crate::measured;
 use crate::query::{filtered, query, report_tables, table};
 
 #[test]
 fn election_times_are_those_of_their_file_in_the_report_and_in_table() {
-    let path = committed("elections");
+    let path = measured("elections");
     let mut reader = csv::Reader::from_path(path.join("elections.csv")).unwrap();
     let header = reader.headers().unwrap().clone();
     let column = |name| header.iter().position(|other| other == name).unwrap();

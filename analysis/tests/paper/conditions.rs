@@ -6,8 +6,8 @@ use telegraft_formats::results::{ArrivalModel, RunRow};
 use telegraft_test_support::{ensure_column, set_cells};
 
 use super::{load, paper, paper_with};
-use crate::committed;
 use crate::fixtures::{Variant, steady_sweep};
+use crate::measured;
 
 /// A single client with this median latency, in a suite that gets conclusions.
 fn one_client(median_ms: f64, edit: impl Fn(&mut RunRow) + 'static) -> Variant {
@@ -173,7 +173,7 @@ fn set_cpus(results: &Path, cpus: &str) {
 
 #[test]
 fn the_exam_concludes_on_network_disk_and_placement_and_shows_its_open_loops() {
-    let generated = paper(&committed("exam"));
+    let generated = paper(&measured("exam"));
     assert_has(
         &generated("conclusions"),
         &[
@@ -197,7 +197,7 @@ fn the_exam_concludes_on_network_disk_and_placement_and_shows_its_open_loops() {
 
 #[test]
 fn a_paper_on_placement_alone_has_no_conclusion_on_added_delays() {
-    let text = paper(&committed("places"))("conclusions");
+    let text = paper(&measured("places"))("conclusions");
     assert_has(&text, &["with the leader in Ohio"]);
     assert!(
         !text.contains("A slower") && !text.contains("too few"),
@@ -207,7 +207,7 @@ fn a_paper_on_placement_alone_has_no_conclusion_on_added_delays() {
 
 #[test]
 fn the_finding_on_a_minority_names_only_what_ran() {
-    let places = paper(&committed("places"))("places-answer");
+    let places = paper(&measured("places"))("places-answer");
     assert_has(
         &places,
         &["In the worst of these 2 cases, with a distant minority of replicas, the median"],

@@ -1,5 +1,5 @@
-//! The paper of the included exam. Its measured numbers are in a golden file, so a new exam needs
-//! only `UPDATE_GOLDENFILES=1`.
+//! The paper of an exam. That of the included exam is in a golden file, so a new exam needs only
+//! `UPDATE_GOLDENFILES=1`. The wording of the findings is checked on a fixture.
 
 use telegraft_test_support::assert_golden;
 
@@ -20,11 +20,16 @@ const PINNED_FILES: [&str; 10] = [
 ];
 
 #[test]
-fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_eight_lessons() {
-    let exam = crate::committed("exam");
-    let generated = paper(&exam);
+fn the_paper_of_the_committed_exam_equals_its_golden_file() {
+    let generated = paper(&crate::committed("exam"));
     let pinned = PINNED_FILES.map(|name| format!("==> {name} <==\n{}\n", generated(name)));
     assert_golden(crate::data("exam-paper.txt"), &pinned.concat());
+}
+
+#[test]
+fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_eight_lessons() {
+    let exam = crate::measured("exam");
+    let generated = paper(&exam);
     assert!(generated("values").contains("\\HasActorControls"));
 
     let directory = exam.file_name().unwrap().to_str().unwrap();

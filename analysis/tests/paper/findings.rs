@@ -6,8 +6,8 @@ use telegraft_formats::results::{LatencyUs, ResultDir, RunRow, latency_histogram
 
 use super::experiments::{Edit, plain, results};
 use super::subject::{paper, program_variant};
-use crate::committed;
 use crate::fixtures::{Variant, steady_sweep, sweep_with};
+use crate::measured;
 
 /// The 97.5th percentile of Student's t distribution with 2 degrees of freedom.
 const T_OF_THREE_TRIALS: f64 = 4.303;
@@ -260,7 +260,7 @@ fn cells<const N: usize>(path: &Path, columns: [&str; N]) -> Vec<[String; N]> {
 
 #[test]
 fn the_suite_of_elections_states_its_lowest_median_and_the_elections_without_a_winner() {
-    let path = committed("elections");
+    let path = measured("elections");
     let mut rows = cells(&path.join("elections.csv"), ["run_id", "elected_ms"]);
     // The finding covers one cluster, and these runs have another network.
     rows.retain(|[run, _]| !run.contains("undelayed"));
@@ -281,7 +281,7 @@ fn the_suite_of_elections_states_its_lowest_median_and_the_elections_without_a_w
 
 #[test]
 fn the_suite_of_deliveries_states_its_lowest_and_its_highest_median() {
-    let path = committed("delivery");
+    let path = measured("delivery");
     let rows = cells(
         &path.join("runs.csv"),
         ["workload", "op", "response_p50_us"],
@@ -306,7 +306,7 @@ fn the_suite_of_deliveries_states_its_lowest_and_its_highest_median() {
 
 #[test]
 fn the_suite_of_growth_states_each_join_time_and_marks_a_lower_bound() {
-    let path = committed("growth");
+    let path = measured("growth");
     let events = cells(&path.join("events.csv"), ["run_id", "event", "at_s"]);
     let time_s = |workload: &str, kinds: &[&str]| {
         let mut own = events.iter().filter(|[run, ..]| run.contains(workload));

@@ -224,7 +224,7 @@ fn an_election_time_is_not_called_the_timeout_if_that_is_unknown() {
     let dir = tempfile::tempdir().unwrap();
     for file in ["runs.csv", "elections.csv"] {
         fs::copy(
-            crate::committed("elections").join(file),
+            crate::measured("elections").join(file),
             dir.path().join(file),
         )
         .unwrap();

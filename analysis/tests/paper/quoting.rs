@@ -15,7 +15,7 @@ use telegraft_test_support::{ensure_column, set_cells};
 use super::experiments::{Edit, delays, plain, results, set_size, sizes};
 use super::revising::{Project, clients, crash, set_clients};
 use crate::query::{query, table};
-use crate::{committed, data};
+use crate::{committed, data, measured};
 
 #[derive(Clone, Debug, PartialEq)]
 enum Macro {
@@ -204,7 +204,7 @@ fn two_single_runs_share_no_name() {
 fn a_built_in_suite_takes_no_name_from_an_earlier_experiment() {
     let project = Project::new();
     sizes(project.root(), "sizes");
-    let [exam, stress] = [committed("exam"), data("stress")].map(|path| path.display().to_string());
+    let [exam, stress] = [measured("exam"), data("stress")].map(|path| path.display().to_string());
     let rate = project.quote(&exam, THROUGHPUT_KEY).unwrap();
     let line = format!("sizes {exam}");
     let together = project.macros(&line);
@@ -240,7 +240,7 @@ fn a_name_without_clients_does_not_choose_the_open_loop() {
     let project = Project::new();
     delays(project.root(), "delays");
     clients(project.root(), "clients");
-    let macros = project.macros(&format!("delays clients {}", committed("exam").display()));
+    let macros = project.macros(&format!("delays clients {}", measured("exam").display()));
     let Macro::Error(names) = &macros["ThreeReplicasSendOnlyAddedRttEightyMsThroughput"] else {
         panic!("the name has one value");
     };
@@ -252,7 +252,7 @@ fn a_name_without_clients_does_not_choose_the_open_loop() {
 #[test]
 fn no_built_in_suite_takes_a_name_from_another() {
     let project = Project::new();
-    let [exam, places] = ["exam", "places"].map(|name| committed(name).display().to_string());
+    let [exam, places] = ["exam", "places"].map(|name| measured(name).display().to_string());
     let line = format!("{exam} {places}");
     let mut together = project.macros(&line);
     let Some(Macro::Value(versions)) = together.remove("TelegraftVersion") else {

@@ -1,15 +1,15 @@
-//! The paper's section on replicas has the typical chat of the committed exam.
+//! The paper's section on replicas has the typical chat of the exam.
 
 use std::collections::BTreeMap;
 
 use telegraft_formats::results::{LatencyUs, ResultDir};
 
 use super::paper;
-use crate::committed;
+use crate::measured;
 
 /// Returns the p50 of the sends of `community` in each valid trial, in microseconds.
 fn send_p50_by_trial(replicas: usize) -> BTreeMap<u32, f64> {
-    let runs = ResultDir::open(&committed("exam")).unwrap().read_runs();
+    let runs = ResultDir::open(&measured("exam")).unwrap().read_runs();
     let mut p50_by_trial = BTreeMap::new();
     for (_, row) in runs.unwrap().rows {
         let is_wanted = row.workload == "community" && row.replicas == replicas;
@@ -26,7 +26,7 @@ fn send_p50_by_trial(replicas: usize) -> BTreeMap<u32, f64> {
 
 #[test]
 fn the_change_of_the_p50_is_the_geometric_mean_of_the_trials() {
-    let generated = paper(&committed("exam"));
+    let generated = paper(&measured("exam"));
     let answer = generated("replicas-answer");
     assert!(
         answer.contains("community is like a typical chat"),

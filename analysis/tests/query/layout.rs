@@ -6,8 +6,9 @@ use telegraft_analysis::report::query::{PlotLayout, Query};
 use telegraft_formats::results::{EventRow, ResultDir, RunRow};
 
 use super::labels::user_file;
-use super::{axes, committed, filtered, query, svg, texts};
+use super::{axes, filtered, query, svg, texts};
 use crate::fixtures::{Variant, sweep};
+use crate::measured;
 
 /// A text of a plot, with its anchor point.
 #[derive(Debug)]
@@ -115,7 +116,7 @@ fn two_panels_fit_a_column_side_by_side_with_their_marks() {
 
 #[test]
 fn two_panels_with_a_long_axis_share_it_to_fit_a_column() {
-    let crowd = filtered(&committed("exam"), "workload=crowd");
+    let crowd = filtered(&measured("exam"), "workload=crowd");
     let placed = placed_texts(&crowd, &in_column("clients", "throughput p99"));
     let [axis] = with_text(&placed, "clients [log]")[..] else {
         panic!("{placed:?}");
@@ -128,7 +129,7 @@ fn two_panels_with_a_long_axis_share_it_to_fit_a_column() {
 
 #[test]
 fn two_panels_over_time_fit_a_column_with_the_fault() {
-    let crash = filtered(&committed("peers"), "workload=failover system=telegraft");
+    let crash = filtered(&measured("peers"), "workload=failover system=telegraft");
     let drawn = texts(&crash, &in_column("time", "throughput p99"));
     for start in ["throughput", "p99", "kill"] {
         assert!(

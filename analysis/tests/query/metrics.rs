@@ -8,9 +8,9 @@ use telegraft_formats::results::RunRow;
 use telegraft_test_support::{copy_results, set_cells};
 use tempfile::TempDir;
 
-use super::{assert_near, axes, committed, filtered, query, report_tables, table, texts, words};
+use super::{assert_near, axes, filtered, query, report_tables, table, texts, words};
 use crate::fixtures::sweep;
-use crate::{data, set_run_column};
+use crate::{committed, data, measured, set_run_column};
 
 const CRASH_RUN: &str = "telegraft-3-kill-leader-t1";
 
@@ -311,7 +311,7 @@ fn the_costs_of_a_message_allow_five_percent_of_other_writes() {
 
 #[test]
 fn a_table_says_why_other_systems_have_no_memory() {
-    let peers = filtered(&committed("peers"), "workload=steady-sends");
+    let peers = filtered(&measured("peers"), "workload=steady-sends");
     let layout = TableLayout {
         rows: vec!["system".to_owned()],
         metrics: ["cpu", "memory", "messages-per-op"]
@@ -341,7 +341,7 @@ fn markdown(query: &Query, rows: &str, metrics: &str) -> String {
 
 #[test]
 fn the_percentiles_of_elections_are_not_called_latencies() {
-    let of = |op| markdown(&filtered(&committed("elections"), op), "op", "p99 mean");
+    let of = |op| markdown(&filtered(&measured("elections"), op), "op", "p99 mean");
     let elections = of("op=election");
     assert!(
         elections.contains("| p99 election time (ms) |")
@@ -353,7 +353,7 @@ fn the_percentiles_of_elections_are_not_called_latencies() {
 
 #[test]
 fn an_outage_after_the_loss_of_the_leader_names_the_default_election_timeout() {
-    let crash = filtered(&committed("peers"), "workload=failover system=telegraft");
+    let crash = filtered(&measured("peers"), "workload=failover system=telegraft");
     let timeout = "Election timeout 600–1,200 ms.";
     let text = markdown(&crash, "workload", "failover");
     assert!(text.contains(timeout), "{text}");
@@ -362,7 +362,7 @@ fn an_outage_after_the_loss_of_the_leader_names_the_default_election_timeout() {
 
 #[test]
 fn a_slow_disk_has_the_usual_term_as_its_header_and_keeps_its_earlier_name() {
-    let disks = filtered(&committed("conditions"), "system=telegraft");
+    let disks = filtered(&measured("conditions"), "system=telegraft");
     for name in ["sync-time", "least sync time (ms)"] {
         let text = markdown(&disks, name, "p50");
         assert!(text.contains("| minimum fsync latency (ms) |"), "{text}");

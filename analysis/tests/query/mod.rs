@@ -7,7 +7,7 @@ mod single_runs;
 mod terminal;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -16,7 +16,7 @@ use telegraft_analysis::report::query::{
     PlotFormat, PlotLayout, Query, QueryError, TableFormat, TableLayout,
 };
 
-use crate::data;
+use crate::{committed, data, measured};
 
 fn words(text: &str) -> Vec<String> {
     text.split_whitespace().map(str::to_owned).collect()
@@ -75,12 +75,6 @@ fn assert_near(found: &Value, expected: f64) {
         found.as_f64().is_some_and(is_near),
         "{found} is not {expected}"
     );
-}
-
-pub(crate) fn committed(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../results")
-        .join(name)
 }
 
 pub(crate) fn table(query: &Query, rows: &str, cols: &str, metrics: &str) -> Vec<Value> {
@@ -194,7 +188,7 @@ fn each_row_has_the_metrics_that_its_rtt_predicts() {
     let rows = table(
         &Query {
             filters,
-            ..query(&committed("conditions"))
+            ..query(&measured("conditions"))
         },
         "",
         "",

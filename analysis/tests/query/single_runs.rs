@@ -5,7 +5,8 @@ use std::collections::HashMap;
 use telegraft_analysis::report::query::{PlotLayout, QueryError};
 use telegraft_formats::results::RunRow;
 
-use super::{assert_near, axes, committed, filtered, points, query, texts};
+use super::{assert_near, axes, filtered, points, query, texts};
+use crate::committed;
 use crate::data;
 use crate::fixtures::sweep;
 

@@ -14,7 +14,7 @@ use telegraft_analysis::report::{self, Draft, Question};
 use telegraft_formats::results::Percentile;
 
 use crate::fixtures::{Variant, sweep};
-use crate::{committed, copy};
+use crate::{copy, measured};
 
 const INTERVALS_HEADER: &str = "schema_version,run_id,second,op,ok,failed,unknown,response_p50_us,response_p99_us,\
     response_max_us,failures,unfinished,retries,service_p50_us,service_p99_us,queued,ok_per_100ms";
@@ -99,7 +99,7 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
 #[test]
 #[ignore = "slow: CI runs it"]
 fn the_exam_prints_short_answers_whose_values_are_in_the_tables_of_the_page() {
-    let draft = draft(&committed("exam"));
+    let draft = draft(&measured("exam"));
     let text = printed(&draft);
     let lines = draft.report().markdown.lines();
     let tables: String = lines.filter(|line| line.starts_with("| ")).collect();
@@ -330,7 +330,7 @@ fn a_rate_comes_with_the_think_time_that_limits_it() {
 #[test]
 fn delivery_latencies_that_may_differ_by_chance_have_a_ci() {
     let dir = tempfile::tempdir().unwrap();
-    let runs = fs::read_to_string(committed("delivery").join("runs.csv")).unwrap();
+    let runs = fs::read_to_string(measured("delivery").join("runs.csv")).unwrap();
     let listeners: String = runs
         .split_inclusive('\n')
         .filter(|line| !line.contains("poll"))
@@ -342,7 +342,7 @@ fn delivery_latencies_that_may_differ_by_chance_have_a_ci() {
         "response_p50_us",
         "1000",
     );
-    for (path, is_uncertain) in [(dir.path(), true), (&committed("delivery"), false)] {
+    for (path, is_uncertain) in [(dir.path(), true), (&measured("delivery"), false)] {
         let text = format!("{:?}", draft(path).summary().answers);
         assert_eq!(
             text.contains("; trials show an inconclusive change"),

@@ -193,8 +193,8 @@ fn a_ratio_says_if_it_spans_directories() {
 
 #[test]
 fn the_section_on_systems_keeps_a_plot() {
-    let page = fs::read_to_string(crate::committed("peers").join("report.md")).unwrap();
-    let mut sections = page.split("\n## ").skip(1);
+    let draft = crate::default_draft(&[crate::measured("peers")]).unwrap();
+    let mut sections = draft.report().markdown.split("\n## ").skip(1);
     assert!(
         sections.any(|section| section.contains("-system.svg") && section.contains("| durable |"))
     );

@@ -585,7 +585,7 @@ fn a_setting_that_only_one_system_has_is_named_with_that_system() {
 
 #[test]
 fn a_suite_compares_all_its_systems_in_the_main_configuration() {
-    let paragraph = finding_of_experiment(&crate::committed("peers"));
+    let paragraph = finding_of_experiment(&crate::measured("peers"));
     for part in [
         "(only sends, 64 clients), telegraft reaches 16,400 ops/s, nats 10,400 and etcd 5,140",
         "1,300 ms (95 % CI 687--2,460) with etcd",

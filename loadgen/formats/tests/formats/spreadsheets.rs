@@ -7,9 +7,9 @@ use telegraft_formats::results::{
 };
 use telegraft_formats::settings::{Setting, Value};
 
-fn committed_results(run: &str) -> PathBuf {
+fn measured_results(run: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../../../results")
+        .join("../../../analysis/tests/data/measured")
         .join(run)
 }
 
@@ -55,9 +55,9 @@ struct RowCounts {
     refused: usize,
 }
 
-/// Applies `edit_cell` to each cell of a committed file, and reads the changed rows.
+/// Applies `edit_cell` to each cell of a measured file, and reads the changed rows.
 fn changed_and_refused<T: Row>(run: &str, edit_cell: fn(&str) -> String) -> RowCounts {
-    let (names, rows) = table(&committed_results(run).join(T::FILE));
+    let (names, rows) = table(&measured_results(run).join(T::FILE));
     let mut changed = Vec::new();
     for row in rows {
         let edited: Vec<String> = row.iter().map(|cell| edit_cell(cell)).collect();
@@ -110,7 +110,7 @@ fn rows_that_have_only_lost_their_zeros_are_read() {
 
 /// Sets these cells in a row whose `op` is `all`, and returns the problems of reading it.
 fn problems_with(cells: &[(&str, &str)]) -> Vec<String> {
-    let (names, rows) = table(&committed_results(ELECTIONS).join(RunLine::FILE));
+    let (names, rows) = table(&measured_results(ELECTIONS).join(RunLine::FILE));
     let index_of = |column: &str| names.iter().position(|name| name == column).unwrap();
     let mut row = rows
         .into_iter()
@@ -184,7 +184,7 @@ fn unusual_but_undamaged_runs_are_read() {
 
 #[test]
 fn throughput_is_checked_against_scheduled_operations_instead_of_successes() {
-    let (names, rows) = table(&committed_results(ELECTIONS).join(RunLine::FILE));
+    let (names, rows) = table(&measured_results(ELECTIONS).join(RunLine::FILE));
     let is_accepted = |[ok, unfinished, ok_per_s]: [&str; 3]| {
         let mut row = rows[0].clone();
         let cells = [
@@ -223,7 +223,7 @@ fn is_numeric_value(setting: Setting, text: &str) -> bool {
 #[test]
 #[ignore = "slow: CI runs it"]
 fn every_numeric_column_is_read_with_a_decimal_comma() {
-    let (names, rows) = table(&committed_results(ELECTIONS).join(RunLine::FILE));
+    let (names, rows) = table(&measured_results(ELECTIONS).join(RunLine::FILE));
     let dir = tempfile::tempdir().unwrap();
     // Reads the first row with `text` in `column`, from a file with the decimal mark `mark`.
     let read = |column: &str, text: &str, mark: &str| {
