@@ -39,7 +39,7 @@ fn error(query: &Query, renames: &[&str]) -> String {
 fn a_new_name_is_in_the_cells_the_caption_and_the_description() {
     let selection = filtered(
         &measured("exam"),
-        "workload=failover,write-heavy replicas=3",
+        "workload=failover,write-heavy replicas=3 cpus=all transport=http durability=fsync",
     );
     let table = text(&selection, &layout("p50", &["failover=crash"]));
     assert!(!table.contains("failover"), "{table}");
