@@ -317,7 +317,9 @@ fn the_suite_of_growth_states_each_join_time_and_marks_a_lower_bound() {
         time_s(workload, &["vote"]).unwrap() - time_s(workload, &["add", "replace"]).unwrap()
     });
     assert_eq!(time_s("log-10m", &["vote"]), None);
-    for text in &texts(&path) {
+    // The report's first screen has only the longest join.
+    let [in_paper @ .., _] = texts(&path);
+    for text in &in_paper {
         assert_close(&numbers_after(text, "he join time is"), &joins_s, 0.005);
         assert!(text.contains("with log-2m and over "), "{text}");
     }
