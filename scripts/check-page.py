@@ -158,6 +158,17 @@ class Page:
     def reload(self) -> None:
         self.load(self.browser.value("location.href"))
 
+    def fail_one_poll(self) -> None:
+        """A browser may abort a poll when a reload begins."""
+        self.browser.value("""new Promise((done) => {
+            const real = fetch;
+            window.fetch = () => {
+                window.fetch = real;
+                setTimeout(done);
+                return Promise.reject(new TypeError());
+            };
+        })""")
+
     def forget_texts(self) -> None:
         """Reloads the page without the messages that the tab has kept."""
         self.browser.value("addEventListener('pagehide', () => sessionStorage.removeItem('kept'))")
@@ -255,6 +266,8 @@ def strand_an_entry(page: Page, everyone: set[int]) -> tuple[int, set[int]]:
     """
     for _ in range(10):
         page.wait("document.querySelectorAll('article.follower').length === 4")
+        # A page that has not joined its room would strand the join instead of the message.
+        page.browser.value("import('/room.js').then((room) => room.joinRoom())")
         page.wait("!document.querySelector('.log .uncommitted')")
         leader = page.leader()
         group = {leader, min(everyone - {leader})}
@@ -389,6 +402,9 @@ def lose_with_the_leader(page: Page) -> None:
     for reloads in (False, True):
         old, _ = strand_an_entry(page, everyone)
         if reloads:
+            page.wait_for_text("#events", "did not acknowledge “to the minority”")
+            page.fail_one_poll()
+            page.wait_for_text(f"#replica-{old} .role", "partitioned")
             page.reload()
             page.wait_for_text(f"#replica-{old} .role", "partitioned")
             assert not page.texts("#unsent button"), "a message that may be committed is called undelivered"

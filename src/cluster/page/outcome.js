@@ -1,7 +1,7 @@
 // Finds out whether a message that was not acknowledged is committed or lost.
 
 import { sleep, state, token } from "./cluster.js";
-import { readyTarget, send } from "./send.js";
+import { TIMEOUT_MS, readyTarget, send } from "./send.js";
 
 /** @import {Attempt} from "./kept.js" */
 
@@ -25,9 +25,12 @@ export async function findOutcome({ replica, joined, key, token: itsToken }) {
   if (sought >= MAX_MESSAGES || itsToken !== token) return "unknown";
   sought++;
   try {
+    let connectedAt = performance.now();
     for (;;) {
       await sleep(RETRY_MS);
-      if (state.failure) return "unknown";
+      // A reload can make a poll fail too, so only a lasting failure ends the search.
+      if (!state.failure) connectedAt = performance.now();
+      else if (performance.now() >= connectedAt + TIMEOUT_MS) return "unknown";
       const isRunning = state.cluster.replicas.some(({ id, process }) => id === replica && process === "running");
       const target = readyTarget(isRunning ? replica : undefined);
       if (!target) continue;

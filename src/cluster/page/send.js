@@ -11,7 +11,7 @@ import { socketTo } from "./sockets.js";
  * @typedef {{id: number, socket: Socket}} Target */
 
 /** How long a request waits for its answer. A send waits as long for a leader, besides the time of an election. */
-const TIMEOUT_MS = 5000;
+export const TIMEOUT_MS = 5000;
 
 /** Returns the chosen replica, or else the leader, if it can take a send now. A follower forwards sends over HTTP, which
  * no cut stops. So it counts only if its link to its leader works.
