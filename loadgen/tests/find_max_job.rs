@@ -200,15 +200,16 @@ fn assert_recorded(outcome: &SearchResult) {
 }
 
 /// Searches the capacity of a server that serves 200 messages a second, with one estimate.
+///
+/// The SLO is longer than the pauses of a busy machine. The probes are so long that a queue exceeds
+/// it at 205 messages a second.
 async fn search_known_capacity() -> SearchResult {
     let url = start_server(200.0).await;
     let dir = TempDir::new().unwrap();
-    let job = job(
-        &dir,
-        &format!("{WORKLOAD}{SLO}"),
-        &url,
-        Duration::from_secs(3),
-    );
+    let job = Job {
+        slo_p99: Some(Duration::from_millis(250)),
+        ..job(&dir, WORKLOAD, &url, Duration::from_secs(10))
+    };
     let outcome = run(job, pending()).await.unwrap();
     assert_recorded(&outcome);
     outcome
