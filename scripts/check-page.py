@@ -159,7 +159,7 @@ class Page:
         self.load(self.browser.value("location.href"))
 
     def fail_one_poll(self) -> None:
-        """A browser may abort a poll when a reload begins."""
+        """Makes the next poll fail, as a browser may do when a reload begins. Returns after that poll."""
         self.browser.value("""new Promise((done) => {
             const real = fetch;
             window.fetch = () => {

@@ -201,15 +201,13 @@ fn assert_recorded(outcome: &SearchResult) {
 
 /// Searches the capacity of a server that serves 200 messages a second, with one estimate.
 ///
-/// The SLO is longer than the pauses of a busy machine. The probes are so long that a queue exceeds
-/// it at 205 messages a second.
+/// A pause of the machine must not fail a probe, so the SLO is 250 ms. A probe lasts 10 s, so that
+/// the queueing delay still exceeds the SLO from about 205 messages a second on.
 async fn search_known_capacity() -> SearchResult {
     let url = start_server(200.0).await;
     let dir = TempDir::new().unwrap();
-    let job = Job {
-        slo_p99: Some(Duration::from_millis(250)),
-        ..job(&dir, WORKLOAD, &url, Duration::from_secs(10))
-    };
+    let workload = format!("{WORKLOAD}[slo.send]\nresponse_p99 = \"250ms\"\n");
+    let job = job(&dir, &workload, &url, Duration::from_secs(10));
     let outcome = run(job, pending()).await.unwrap();
     assert_recorded(&outcome);
     outcome

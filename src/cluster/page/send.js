@@ -10,7 +10,8 @@ import { socketTo } from "./sockets.js";
 /** A replica and its open socket.
  * @typedef {{id: number, socket: Socket}} Target */
 
-/** How long a request waits for its answer. A send waits as long for a leader, besides the time of an election. */
+/** How long a request waits for its answer. A send waits as long for a leader, besides the time of an election.
+ * The search for a message's outcome waits as long for a launcher that does not respond. */
 export const TIMEOUT_MS = 5000;
 
 /** Returns the chosen replica, or else the leader, if it can take a send now. A follower forwards sends over HTTP, which
