@@ -148,9 +148,17 @@ impl LogReader {
 
     /// Whether the entry with this index and term is durable in the log.
     pub(crate) fn holds(&self, (index, term): (LogIndex, Term)) -> Result<bool, LogError> {
+        Ok(self.entry(index)?.is_some_and(|entry| entry.term == term))
+    }
+
+    /// Reads one entry; none if the log does not hold it.
+    ///
+    /// # Errors
+    /// The other errors of [`read`](Self::read).
+    pub fn entry(&self, index: LogIndex) -> Result<Option<Entry>, LogError> {
         match self.read(index, index, 0) {
-            Ok(entries) => Ok(entries.first().is_some_and(|entry| entry.term == term)),
-            Err(LogError::NotThere(_)) => Ok(false),
+            Ok(mut entries) => Ok(entries.pop()),
+            Err(LogError::NotThere(_)) => Ok(None),
             Err(error) => Err(error),
         }
     }

@@ -19,6 +19,7 @@ use crate::http::{
     Backend, ChangeRefused, Consistency, Delivery, Departure, LeaderInfo, Listen, ListenError,
     MAX_SILENCE, MemberChange, NewSend, NodeStatus, ReadResult, Refusal, WriteResult,
 };
+use crate::log::LogReader;
 use crate::raft::{LogIndex, ReadMode, Role};
 
 /// A handle to a running replica. Clones are handles to the same one. The replica stops when the last
@@ -30,6 +31,7 @@ pub struct Node(pub(super) Arc<Inner>);
 pub(super) struct Inner {
     pub(super) context: Context,
     pub(super) cluster_id: String,
+    pub(super) reader: LogReader,
     /// The channel for requests to the applier.
     pub(super) applier_requests: mpsc::Sender<ApplierRequest>,
     pub(super) listeners: mpsc::Sender<Listener>,

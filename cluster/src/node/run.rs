@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -12,19 +13,22 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::error::NodeError;
+use super::handle::Node;
 use super::settings::Settings;
 use super::settings::advertise::Advertise;
 use super::settings::process::RunOptions;
 use super::shared::metrics::LastingCounters;
 use super::start::{ClusterName, Running, start_as};
-use crate::env::{BoxFuture, Env, TcpAccept};
+use crate::env::{BoxFuture, Env, TcpAccept, blocking};
 use crate::http::{self, Access, HttpOptions};
-use crate::log::{Identity, IdentityError, descends_from};
+use crate::log::{CommitRecord, Identity, IdentityError, descends_from};
 
 /// How long a stopping leader may take to transfer its leadership.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_millis(1500);
 /// How long a stopping HTTP server may take to answer open requests.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(8);
+/// How long a stopping replica may take to record its last committed entry. Its disk may hang.
+const RECORD_TIMEOUT: Duration = Duration::from_secs(2);
 /// When a node restarts inside its process, how long its old actors may take to end.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often a restarting node checks whether its old log writer has released the data directory.
@@ -117,13 +121,14 @@ async fn run_until(
             Some(certs) => certs.listener(Box::new(peers)),
             None => Box::new(peers),
         };
-        let (settings, lasting) = (settings.clone(), lasting.clone());
-        let ended = match start_as(env.clone(), settings, peers, name, lasting).await {
+        let started = start_as(env.clone(), settings.clone(), peers, name, lasting.clone());
+        let ended = match started.await {
             Ok(running) => {
                 run_once(
                     &env,
                     &http,
                     running,
+                    &settings.data_dir,
                     listener,
                     access.clone(),
                     &mut shutdown,
@@ -156,6 +161,7 @@ async fn run_once(
     env: &Env,
     http: &Handle,
     running: Running,
+    data_dir: &Path,
     listener: TcpListener,
     access: Access,
     shutdown: &mut BoxFuture<'static, ()>,
@@ -208,6 +214,11 @@ async fn run_once(
     }
     let _ = stop_http.send(());
     let drained = timeout(DRAIN_TIMEOUT, server).await;
+    // The running node still holds the lock of the directory.
+    let recorded = timeout(RECORD_TIMEOUT, record_commit(&node, data_dir.to_owned())).await;
+    if !matches!(recorded, Ok(Some(()))) {
+        tracing::warn!("the last committed entry was not recorded in time");
+    }
     node.stop();
     match drained {
         Ok(served) => served
@@ -216,6 +227,23 @@ async fn run_once(
         Err(_) => tracing::warn!("some requests were not answered in time"),
     }
     Ok(End::Stopped)
+}
+
+/// Advances the directory's [`CommitRecord`]. A failure, as on a full disk, only gets a warning. Returns none if the node
+/// does not respond.
+async fn record_commit(node: &Node, data_dir: PathBuf) -> Option<()> {
+    let status = node.raft_status().await.ok()?;
+    // ⚠ Beyond the durable index, the log may still hold an entry that the committed one supersedes.
+    let index = status.commit_index.min(status.durable_index);
+    let env = &node.0.context.env;
+    let disk = Arc::clone(&env.disk);
+    let log = node.0.reader.clone();
+    let record = move || {
+        if let Err(error) = CommitRecord::advance(disk.as_ref(), &data_dir, &log, index) {
+            tracing::warn!("the last committed entry was not recorded: {error}");
+        }
+    };
+    blocking(env.spawner.as_ref(), record).await
 }
 
 #[cfg(test)]

@@ -374,7 +374,7 @@ impl Parts {
             context.clone(),
             self.core,
             self.mailbox,
-            reader,
+            reader.clone(),
             settings,
             consensus::Channels {
                 peers: self.peers,
@@ -397,6 +397,7 @@ impl Parts {
         let node = Node(Arc::new(Inner {
             context,
             cluster_id: self.cluster_id,
+            reader,
             applier_requests: local.applier_requests.clone(),
             listeners: listeners_tx,
             view,

@@ -10,7 +10,7 @@ use super::handle::Node;
 use super::mailboxes::consensus::ClientInput;
 use super::shared::state::{Applied, Phase};
 use crate::http::{Behind, LeaderInfo, MemberStatus, NodeStatus, PeerStatus, Refusal};
-use crate::raft::{LogIndex, NodeId, Role};
+use crate::raft::{LogIndex, NodeId, Role, Status};
 
 /// Why a replica cannot serve requests yet, or not any more.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -54,13 +54,18 @@ pub(super) enum NotReady {
 pub(super) const STATUS_DEADLINE: Duration = Duration::from_secs(2);
 
 impl Node {
-    pub(super) async fn report_status(&self) -> Result<NodeStatus, Refusal> {
+    /// Asks the consensus actor for the status of the Raft core.
+    pub(super) async fn raft_status(&self) -> Result<Status, Refusal> {
         let (reply, answer) = oneshot::channel();
         self.ask_consensus(ClientInput::Status(reply))?;
-        let status = timeout(STATUS_DEADLINE, answer)
+        timeout(STATUS_DEADLINE, answer)
             .await
             .map_err(|_| Refusal::DeadlineExceeded)?
-            .map_err(|_| Refusal::Stopping)?;
+            .map_err(|_| Refusal::Stopping)
+    }
+
+    pub(super) async fn report_status(&self) -> Result<NodeStatus, Refusal> {
+        let status = self.raft_status().await?;
         let Applied { index, digest } = *self.0.applied.borrow();
         let role = match status.role {
             // The interface does not tell whether a candidate requests votes or pre-votes.

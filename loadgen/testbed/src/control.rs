@@ -10,8 +10,8 @@ use telegraft_cluster::raft::NodeId;
 use super::process::{self, Process};
 use super::{LocalCluster, LocalError, Replica, usage};
 
-/// The time limit for a replica to stop. It needs up to 1.5 s to transfer its leadership and 8 s to
-/// answer open requests.
+/// The time limit for a replica to stop. It needs up to 1.5 s to transfer its leadership, 8 s to
+/// answer open requests, and 2 s to record its last committed entry.
 const STOP_TIMEOUT: Duration = Duration::from_secs(12);
 /// The time limit for SIGSTOP to take effect.
 const PAUSE_TIMEOUT: Duration = Duration::from_secs(2);

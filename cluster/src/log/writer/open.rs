@@ -130,8 +130,8 @@ impl Log {
     }
 
     /// Reads the state at the end of the log in `dir`, as a start would, and writes nothing. It
-    /// checks neither the commands nor the sealed segments.
-    pub fn read_state(disk: &dyn Disk, dir: &Path) -> Result<Restored, LogError> {
+    /// checks neither the commands nor the sealed segments. Also returns a reader of the entries.
+    pub fn read_state(disk: Arc<dyn Disk>, dir: &Path) -> Result<(Restored, LogReader), LogError> {
         let options = LogOptions {
             durability: Durability::None,
             segment_bytes: MAX_SEGMENT_BYTES,
@@ -140,9 +140,13 @@ impl Log {
             understands: |_| Ok(()),
             background_allocation: false,
         };
-        let found = recovery::recover(disk, dir, &options, Access::Read)?;
+        let found = recovery::recover(disk.as_ref(), dir, &options, Access::Read)?;
         let found = found.ok_or_else(|| LogError::Missing(dir.to_owned()))?;
-        Ok(found.contents.restored(Vec::new(), true))
+        let shared = Arc::new(Shared::new(disk, dir, found.index));
+        Ok((
+            found.contents.restored(Vec::new(), true),
+            LogReader { shared },
+        ))
     }
 
     /// A check of the sealed segments that recovery has not read.

@@ -35,6 +35,14 @@ impl<'a> Cluster<'a> {
             .collect()
     }
 
+    /// All readable logs, also the misnamed ones, by the numbers of their directories.
+    pub(super) fn all_logs(&self) -> Logs<'a> {
+        let directories = self.directories.iter();
+        directories
+            .filter_map(|(number, directory)| Some((*number, directory.log.as_ref().ok()?)))
+            .collect()
+    }
+
     pub(super) fn has_data(&self) -> bool {
         self.directories.values().copied().any(Directory::has_data)
     }
@@ -94,11 +102,19 @@ pub(super) fn newest_voter<'a>(logs: &Logs<'a>) -> Option<(NodeId, &'a LogEnd)> 
 /// Whether one of the replicas with these `logs` can win an election. A replica votes only for a
 /// log that is at least as new as its own. The `other_voters` have no log here, and vote for any.
 pub(super) fn can_elect(logs: &Logs, other_voters: impl Fn(NodeId) -> bool) -> bool {
-    logs.values().any(|candidate| {
-        candidate.members.agree(|voter| match logs.get(&voter) {
-            Some(log) => log.last <= candidate.last,
-            None => other_voters(voter),
-        })
+    logs.values()
+        .any(|candidate| can_win(candidate, logs, &other_voters))
+}
+
+/// The same, for one `candidate`.
+pub(super) fn can_win(
+    candidate: &LogEnd,
+    logs: &Logs,
+    other_voters: impl Fn(NodeId) -> bool,
+) -> bool {
+    candidate.members.agree(|voter| match logs.get(&voter) {
+        Some(log) => log.last <= candidate.last,
+        None => other_voters(voter),
     })
 }
 

@@ -6,13 +6,15 @@
 //! `cluster.json` may be false by then. So they only say which directories have precedence, and
 //! the newest log of a voter defines the members.
 //!
-//! [`decide`] takes three steps:
+//! [`decide`] takes four steps:
 //!
 //! 1. It groups the directories into clusters. The *candidates* are those in which a *listed*
 //!    replica, one of the last run, has data. If there is none, all clusters with data are.
 //! 2. For each candidate, it takes the members from the newest log, and checks that those that can
 //!    start can also elect a leader.
-//! 3. It returns the plan if exactly one candidate has one, and otherwise a [`Refusal`].
+//! 3. It goes on if exactly one candidate has a plan, and otherwise returns a [`Refusal`].
+//! 4. It checks the plan against what the logs prove: their forks, and their recorded commits. ⚠ This
+//!    comes last, so that it only adds refusals, and never lets another candidate start instead.
 //!
 //! For example, the file lists the replicas 1, 2 and 4, and the user has put a recovered backup of
 //! replica 3 in the place of their directories. No listed replica has data, so the recovered
@@ -25,6 +27,7 @@
 //! - Blank replicas are no majority beside any data.
 //! - The first leader has the newest log of the started voters (`order.rs`).
 //! - That log overwrites no entry that half of the voters hold (`conflict.rs`).
+//! - It has each entry that a directory of its cluster has recorded as committed, and none of these directories is a fork.
 //! - A replica bootstraps only if no directory of its cluster has met it.
 //! - Each directory belongs to a `started` replica, or is `unused` and so gets named.
 //! - If the directories show that messages of the last run are missing, `loss` says why.
@@ -130,7 +133,7 @@ pub(super) enum Loss {
 }
 
 /// Why a start is refused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Refusal {
     /// No replica has a directory. The caller has found other content, so this is no first start.
     NoDirectory,
@@ -144,7 +147,11 @@ pub(super) enum Refusal {
     OutdatedMajority,
     /// The newest log would overwrite entries that may be committed.
     Conflict,
-    /// This user may not read a member's directory, which may have the newest log.
+    /// Two logs have different entries with one term and index.
+    Fork,
+    /// The first leader could lack an entry that a directory has recorded as committed.
+    LostCommit,
+    /// This user may not read a directory, which may have the newest log, or complete a majority.
     Denied,
     NoMajority,
 }
@@ -164,12 +171,14 @@ pub(super) fn decide(listing: &Listing, directories: &Directories) -> Result<Pla
     let mut refusal = Refusal::NoMajority;
     for cluster in data_directory.candidates() {
         match data_directory.plan(cluster) {
-            Ok(plan) => plans.push(plan),
+            Ok(plan) => plans.push((cluster, plan)),
             Err(reason) => refusal = reason,
         }
     }
     match plans.pop() {
-        Some(plan) if plans.is_empty() => Ok(plan),
+        Some((cluster, plan)) if plans.is_empty() => refuse_proven_loss(cluster, plan),
+        // Any other reason would rest on an incomplete view.
+        _ if directories.values().any(Directory::is_denied) => Err(Refusal::Denied),
         Some(_) => Err(Refusal::SeparateClusters),
         // A mix of directories explains why a candidate lacks some, so it is the better reason.
         None if clusters.iter().filter(|cluster| cluster.has_data()).count() > 1 => {
@@ -468,7 +477,23 @@ impl DataDirectory<'_> {
 }
 
 fn refuse_conflict(logs: &Logs) -> Result<(), Refusal> {
-    Conflict::find(logs).map_or(Ok(()), |_| Err(Refusal::Conflict))
+    Conflict::find_on_half(logs).map_or(Ok(()), |_| Err(Refusal::Conflict))
+}
+
+/// Returns the `plan`, unless a directory of the `cluster` proves that it loses entries. ⚠ That includes the directories
+/// that do not start: a learner or a member with another launcher may have the only whole log.
+fn refuse_proven_loss(cluster: &Cluster, plan: Plan) -> Result<Plan, Refusal> {
+    let logs = cluster.all_logs();
+    if Conflict::find_fork(&logs).is_some() {
+        return Err(Refusal::Fork);
+    }
+    let leaders = plan.order.possible_leaders();
+    let is_safe = |entry: Conflict| leaders.iter().all(|log| entry.is_kept_by(log));
+    if Conflict::recorded(&logs).all(is_safe) {
+        Ok(plan)
+    } else {
+        Err(Refusal::LostCommit)
+    }
 }
 
 /// Whether so many `logs` still list `removed` that no majority can have its removal. The next

@@ -6,7 +6,7 @@ use telegraft_cluster::log::Identity;
 use telegraft_cluster::raft::{Configuration, LogIndex, Members, NodeId, Term};
 
 use super::decision::{Listing, Refusal, decide};
-use super::directory::{Directories, Directory, LogEnd, Unusable};
+use super::directory::{Directories, Directory, LogEnd, Unusable, hash_term_ends};
 use super::remedy;
 
 const OLD: &str = "c";
@@ -41,6 +41,8 @@ fn directory(cluster_id: &str, last_index: LogIndex, voters: &[NodeId]) -> Direc
             earlier: vec![(0, 0)],
             current_term: 1,
             members,
+            record: None,
+            hashes: [].into(),
         }),
         met: [1, 2, 3].map(|id| (id, String::new())).into(),
     }
@@ -108,7 +110,7 @@ fn old_replicas_with_newer_logs_do_not_start_beside_a_recovered_one() {
 #[test]
 fn old_replicas_do_not_return_beside_a_recovered_one_whose_log_is_corrupt() {
     let corrupt = Directory {
-        log: Err(Unusable::default()),
+        log: Err(Unusable::Other(String::new())),
         ..directory(RECOVERED, 10, &[3])
     };
     let old = directory(OLD, 20, &[1, 2, 3]);
@@ -192,7 +194,7 @@ fn a_log_does_not_retire_a_replica_that_it_has_never_met() {
 fn founders_that_have_bootstrapped_again_do_not_serve_beside_a_listed_original() {
     let original = directory(OLD, 5, &[1, 2, 3]);
     let corrupt = Directory {
-        log: Err(Unusable::default()),
+        log: Err(Unusable::Other(String::new())),
         met: [].into(),
         ..original.clone()
     };
@@ -302,14 +304,87 @@ fn only_a_conflict_with_an_entry_that_may_be_committed_is_refused() {
 
 #[test]
 fn a_directory_that_the_user_may_not_read_is_not_taken_for_a_corrupt_one() {
-    for (is_denied, expected) in [(false, None), (true, Some(Refusal::Denied))] {
-        let intact = directory(OLD, 20, &[1, 2, 3]);
-        let mut third = intact.clone();
-        let reason = String::new();
-        third.log = Err(Unusable { reason, is_denied });
-        let directories = named([(1, intact.clone()), (2, intact), (3, third)]);
-        assert_eq!(decide(&known(&[], &[]), &directories).err(), expected);
+    let refusal = |unusable: Unusable, first: NodeId| {
+        let mut directories = named([1, 2, 3].map(|id| (id, directory(OLD, 20, &[1, 2, 3]))));
+        for (_, directory) in directories.range_mut(first..) {
+            directory.log = Err(unusable.clone());
+        }
+        decide(&known(&[], &[]), &directories).err()
+    };
+    assert_eq!(refusal(Unusable::Other(String::new()), 3), None);
+    for first in 1..=3 {
+        assert_eq!(refusal(Unusable::Denied, first), Some(Refusal::Denied));
     }
+}
+
+fn recording(entry: (Term, LogIndex), mut directory: Directory) -> Directory {
+    directory.log.as_mut().unwrap().record = Some(entry);
+    directory
+}
+
+#[test]
+fn a_record_protects_a_minority_only_if_its_own_log_holds_it() {
+    let refusal = |record, others: &[(Term, LogIndex)]| {
+        let whole = recording(record, with_terms(&[(0, 0), (1, 10), (2, 40)]));
+        let directories = named([(1, whole), (2, with_terms(others)), (3, with_terms(others))]);
+        decide(&known(&[], &[]), &directories).err()
+    };
+    let later_term = &[(0, 0), (1, 10), (2, 11), (3, 12)];
+    assert_eq!(refusal((2, 12), later_term), Some(Refusal::LostCommit));
+    // The later entries are an old leader's uncommitted ones.
+    assert_eq!(refusal((2, 11), later_term), None);
+    assert_eq!(refusal((2, 41), later_term), None);
+    assert_eq!(refusal((1, 12), later_term), None);
+    // The others are a prefix, or have dropped the entry.
+    assert_eq!(refusal((2, 40), &[(0, 0), (1, 10)]), None);
+    assert_eq!(refusal((2, 40), &[(3, 50), (3, 60)]), None);
+}
+
+#[test]
+fn older_copies_do_not_elect_a_leader_without_a_recorded_entry() {
+    let refusal = |id, newest: &Directory, record| {
+        let older = directory(OLD, 10, &[1, 2, 3]);
+        let newest = recording(record, newest.clone());
+        let directories = named([(1, older.clone()), (2, older), (id, newest)]);
+        decide(&known(&[4], &[]), &directories).err()
+    };
+    // A learner cannot lead, and the other log needs the votes of both copies.
+    let learner = directory(OLD, 21, &[1, 2, 3]);
+    for (id, newest) in [(4, learner), (3, changing(21, &[1, 2, 3], &[1, 2]))] {
+        assert_eq!(refusal(id, &newest, (1, 10)), None);
+        assert_eq!(refusal(id, &newest, (1, 20)), Some(Refusal::LostCommit));
+    }
+}
+
+#[test]
+fn a_fork_in_an_earlier_term_divides_the_logs_into_two_sides() {
+    // All logs agree on the entry of term 3. Replica 5 is from before the fork, and replica 4 lags behind on its side.
+    let whole: &[_] = &[(0, 0), (1, 10), (2, 20), (3, 21)];
+    let logs = [
+        whole,
+        whole,
+        whole,
+        &[(0, 0), (1, 10), (2, 15)],
+        &whole[..2],
+    ];
+    let mut directories = named([1, 2, 3, 4, 5].map(|id| (id, with_terms(logs[id as usize - 1]))));
+    let listing = known(&[4, 5], &[]);
+    hash_term_ends(&mut directories, |_, (_, index)| Some(index));
+    assert_matches!(decide(&listing, &directories), Ok(_));
+
+    hash_term_ends(&mut directories, |number, (term, _)| {
+        Some(u64::from(term == 2 && [3, 4].contains(&number)))
+    });
+    assert_eq!(decide(&listing, &directories), Err(Refusal::Fork));
+    let remedies = remedy::find_all(&listing, &directories, &[1, 2, 3, 4, 5]);
+    let choices: Vec<_> = remedies
+        .into_iter()
+        .map(|remedy| (remedy.moved_away, remedy.recovered))
+        .collect();
+    assert_eq!(
+        choices,
+        [([3, 4].into(), None), ([1, 2, 4, 5].into(), Some(3))]
+    );
 }
 
 #[test]
@@ -370,7 +445,7 @@ fn without_the_file_only_a_running_member_is_awaited() {
 fn a_refusal_has_its_reason() {
     let old = directory(OLD, 20, &[1, 2, 3]);
     let corrupt = Directory {
-        log: Err(Unusable::default()),
+        log: Err(Unusable::Other(String::new())),
         met: [].into(),
         ..old.clone()
     };

@@ -7,16 +7,22 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use telegraft_cluster::raft::NodeId;
 
 use super::decision::{Loss, Plan, Refusal, decide};
-use super::model::{Change, Ids, Stored, World, fingerprint};
+use super::model::{Change, End, Ids, Stored, World, fingerprint};
 use super::remedy;
 
 #[derive(Clone, Copy, Debug)]
 enum Step {
-    /// Starts the cluster, and sends a message.
+    /// Starts the cluster, sends a message, and stops it cleanly.
     Run(Option<Change>),
+    /// The same without a change, but all replicas are killed.
+    RunAndCrash,
     BackUp(NodeId),
     /// Starts the backup elsewhere, as a user does to check it.
     StartBackup,
+    /// The same with a message, in a term that the original has used too.
+    WriteToBackup {
+        is_longer: bool,
+    },
     Lose(NodeId),
     LoseAll,
     LoseListing,
@@ -35,6 +41,7 @@ enum Step {
 fn steps(world: &World) -> Vec<Step> {
     let mut steps = vec![
         Step::Run(None),
+        Step::RunAndCrash,
         Step::Run(Some(Change::Add)),
         Step::LoseAll,
         Step::LoseListing,
@@ -57,6 +64,7 @@ fn steps(world: &World) -> Vec<Step> {
         ids.insert(ids.last().unwrap() + 1);
         steps.extend(ids.into_iter().map(Step::RestoreAs));
         steps.extend([Step::Misplace, Step::StartBackup]);
+        steps.extend([true, false].map(|is_longer| Step::WriteToBackup { is_longer }));
     }
     steps
 }
@@ -65,7 +73,8 @@ fn steps(world: &World) -> Vec<Step> {
 fn after(world: &World, plan: Option<&Plan>, step: Step) -> Option<World> {
     let mut world = world.clone();
     match step {
-        Step::Run(change) => world.run(plan?, change)?,
+        Step::Run(change) => world.run(plan?, change, End::CleanStop)?,
+        Step::RunAndCrash => world.run(plan?, None, End::Crash)?,
         Step::BackUp(number) => {
             world.backup = Some(Stored {
                 is_users_choice: true,
@@ -73,6 +82,7 @@ fn after(world: &World, plan: Option<&Plan>, step: Step) -> Option<World> {
             });
         }
         Step::StartBackup => world.start_backup()?,
+        Step::WriteToBackup { is_longer } => world.write_to_backup(is_longer)?,
         Step::Lose(number) => world.directories.retain(|other, _| *other != number),
         Step::LoseAll => world.directories.clear(),
         Step::LoseListing => world.lose_listing(),
@@ -115,10 +125,7 @@ struct Passed {
 fn election_fingerprint(world: &World, plan: &Plan) -> u64 {
     let started = world.started(plan);
     let logs = started.iter().map(|up| {
-        let ranks = started.iter().map(|other| {
-            let by_term = (up.term, up.last).cmp(&(other.term, other.last));
-            (by_term, up.last.cmp(&other.last))
-        });
+        let ranks = started.iter().map(|other| up.end().cmp(&other.end()));
         (up.replica, &up.voters, ranks.collect::<Vec<_>>())
     });
     fingerprint(&(&plan.started, logs.collect::<Vec<_>>()))
@@ -160,10 +167,10 @@ fn check_failures(world: &World, plan: &Plan, passed: &mut Passed) -> Result<(),
     voters.retain(|up| up.voters.contains(&up.replica));
     let newest_without = |absent: &Ids| {
         let present = voters.iter().filter(|up| !absent.contains(&up.replica));
-        present.map(|up| up.last).max()
+        present.map(|up| up.end()).max()
     };
     let newest = newest_without(&Ids::new());
-    if voters.iter().all(|up| Some(up.last) == newest) || !plan.bootstrapped.is_empty() {
+    if voters.iter().all(|up| Some(up.end()) == newest) || !plan.bootstrapped.is_empty() {
         return Ok(());
     }
     if !passed.failures.insert(election_fingerprint(world, plan)) {
@@ -187,7 +194,7 @@ fn check_failures(world: &World, plan: &Plan, passed: &mut Passed) -> Result<(),
                 "a start that goes on after a failure elects a leader",
             )?;
             require(
-                leader.is_none_or(|leader| Some(leader.last) >= newest),
+                leader.is_none_or(|leader| Some(leader.end()) >= newest),
                 "no failure lets an older log win",
             )?;
         }
@@ -211,7 +218,15 @@ fn check_start(world: &World, plan: &Plan) -> Result<Stored, &'static str> {
     let mut prepared = world.clone();
     prepared.prepare(plan);
     let served = prepared.elect(plan).ok_or("its replicas elect a leader")?;
-    // Beside a later term, the messages of a minority look like the unacknowledged ones of a crash.
+    require(
+        !world.has_recorded_beyond(&served),
+        "it serves each message that is recorded as committed",
+    )?;
+    require(
+        !world.has_fork(served.cluster),
+        "it starts no side of a fork",
+    )?;
+    // Beside a later term, the unrecorded messages of a minority look like the unacknowledged ones of a crash.
     let mut copies = started.iter().copied().chain(&world.backup);
     let is_fork = copies.any(|copy| copy.has_run_elsewhere);
     let has_all = started.iter().all(|up| {
@@ -235,7 +250,9 @@ fn check_start(world: &World, plan: &Plan) -> Result<Stored, &'static str> {
         "it warns of missing messages",
     )?;
 
-    prepared.run(plan, None).ok_or("it acknowledges a write")?;
+    prepared
+        .run(plan, None, End::CleanStop)
+        .ok_or("it acknowledges a write")?;
     let again = self::plan(&prepared).ok_or("it starts a second time")?;
     let is_same = prepared
         .elect(&again)
@@ -310,6 +327,28 @@ fn check_refusal(world: &World, passed: &mut Passed) -> Result<(), &'static str>
     Ok(())
 }
 
+/// If only a record has caused the refusal, checks that it prevents a loss. Also checks the start without any record.
+fn check_stop_by_record(world: &World, passed: &mut Passed) -> Result<(), &'static str> {
+    let mut unrecorded = world.without_records();
+    let Some(plan) = plan(&unrecorded) else {
+        return Ok(());
+    };
+    if world
+        .directories
+        .values()
+        .any(|stored| stored.has_run_elsewhere)
+    {
+        // A backup that was started has recorded an entry of its own, even if it has no message of its own.
+        return check_decision(&unrecorded, passed).map(drop);
+    }
+    unrecorded.prepare(&plan);
+    let served = unrecorded.elect(&plan);
+    require(
+        served.is_some_and(|served| world.has_recorded_beyond(&served)),
+        "a record stops only a start that would lose a message",
+    )
+}
+
 /// Follows the advice on a backup, which must work after any history.
 fn check_restore(world: &World, backup: &Stored) -> Result<(), &'static str> {
     let mut restored = world.clone();
@@ -333,6 +372,7 @@ fn check_older_copies(world: &World, passed: &mut Passed) -> Result<(), &'static
             world.rewind(copies, *kept);
             let Some(plan) = plan(&world) else {
                 require(!may_be_crash, "a crash causes no refusal")?;
+                check_stop_by_record(&world, passed)?;
                 check_refusal(&world, passed)?;
                 continue;
             };
@@ -373,7 +413,8 @@ enum Outcome {
     Continued,
     Started,
     WarnedOfLoss,
-    Refused,
+    Waiting,
+    Refused(Refusal),
 }
 
 fn check(world: &World, may_crash: bool, passed: &mut Passed) -> Result<Outcome, &'static str> {
@@ -389,11 +430,19 @@ fn check(world: &World, may_crash: bool, passed: &mut Passed) -> Result<Outcome,
         check_crashed_leaders(world)?;
         check_older_copies(world, passed)?;
     }
-    if let Some(outcome) = passed.decisions.get(&key) {
-        return Ok(*outcome);
-    }
-    let outcome = check_decision(world, passed)?;
+    let outcome = match passed.decisions.get(&key) {
+        Some(outcome) => *outcome,
+        None => check_decision(world, passed)?,
+    };
     passed.decisions.insert(key, outcome);
+    require(
+        world.backup.is_some()
+            || !matches!(
+                outcome,
+                Outcome::Refused(Refusal::Fork | Refusal::LostCommit)
+            ),
+        "only a backup leads to a fork, or to a lost commit",
+    )?;
     Ok(outcome)
 }
 
@@ -406,19 +455,28 @@ fn check_decision(world: &World, passed: &mut Passed) -> Result<Outcome, &'stati
         return require(!has_traces, "no new chat begins beside an old one")
             .map(|()| Outcome::NewChat);
     }
-    let Some(plan) = plan(world) else {
-        let has_rival = world.directories.values().any(|it| it.has_run_elsewhere);
-        require(
-            has_rival || !must_continue(world),
-            "an intact majority starts",
-        )?;
-        return check_refusal(world, passed).map(|()| Outcome::Refused);
+    let plan = match decide(&world.listing, &world.files()) {
+        Ok(plan) => plan,
+        Err(refusal) => {
+            let mut last_run = world.last_run.directories.values();
+            let has_rival = world.directories.values().any(|it| it.has_run_elsewhere)
+                || last_run
+                    .any(|log| world.has_recorded_beyond(log) || world.has_fork(log.cluster));
+            require(
+                has_rival || !must_continue(world),
+                "an intact majority starts",
+            )?;
+            if refusal == Refusal::LostCommit {
+                check_stop_by_record(world, passed)?;
+            }
+            return check_refusal(world, passed).map(|()| Outcome::Refused(refusal));
+        }
     };
     if !plan.awaited.is_empty() {
         // A lost member that no file lists looks like one with another launcher. Nothing is served.
         check_choice(world, &plan)?;
         let is_stuck = world.elect(&plan).is_none() && !must_continue(world);
-        return require(is_stuck, "it waits only without a majority").map(|()| Outcome::Refused);
+        return require(is_stuck, "it waits only without a majority").map(|()| Outcome::Waiting);
     }
     let served = check_start(world, &plan)?;
     check_failures(world, &plan, passed)?;
@@ -435,7 +493,8 @@ fn check_decision(world: &World, passed: &mut Passed) -> Result<Outcome, &'stati
 
 /// Checks each state that up to `length` steps reach, the shortest histories first. After a run among the first
 /// `crash_length` steps, it also tries each crash of leaders and each mix of older copies, which takes most of the time.
-fn check_histories(first: World, length: usize, crash_length: usize) {
+/// Returns how often each outcome occurs.
+fn check_histories(first: World, length: usize, crash_length: usize) -> BTreeMap<Outcome, usize> {
     let mut passed = Passed::default();
     let mut seen = HashSet::new();
     let mut outcomes = BTreeMap::<Outcome, usize>::new();
@@ -450,7 +509,8 @@ fn check_histories(first: World, length: usize, crash_length: usize) {
                     continue;
                 };
                 let history = [&history[..], &[step]].concat();
-                let may_crash = matches!(step, Step::Run(_)) && depth <= crash_length;
+                let may_crash =
+                    matches!(step, Step::Run(_) | Step::RunAndCrash) && depth <= crash_length;
                 let outcome = check(&next, may_crash, &mut passed).unwrap_or_else(|rule| {
                     panic!("broken: {rule}\n{history:?}\n{:?}\n{next:?}", plan(&next))
                 });
@@ -466,11 +526,22 @@ fn check_histories(first: World, length: usize, crash_length: usize) {
         Outcome::NewChat,
         Outcome::Continued,
         Outcome::Started,
-        Outcome::Refused,
+        Outcome::Refused(Refusal::NoDirectory),
     ] {
         assert!(
             outcomes.contains_key(&outcome),
             "{outcome:?} occurs: {outcomes:?}"
+        );
+    }
+    outcomes
+}
+
+#[track_caller]
+fn assert_both_proofs_refuse(outcomes: &BTreeMap<Outcome, usize>) {
+    for refusal in [Refusal::Fork, Refusal::LostCommit] {
+        assert!(
+            outcomes.contains_key(&Outcome::Refused(refusal)),
+            "{refusal:?} occurs: {outcomes:?}"
         );
     }
 }
@@ -488,18 +559,34 @@ fn after_first_run(founders: NodeId) -> World {
 
 #[test]
 fn all_histories_of_one_founder_obey_the_rules() {
-    check_histories(after_first_run(1), 5, 4);
+    assert_both_proofs_refuse(&check_histories(after_first_run(1), 5, 4));
 }
 
 #[test]
 #[ignore = "slow: CI runs it"]
 fn all_histories_of_three_founders_obey_the_rules() {
-    check_histories(after_first_run(3), 4, 3);
+    assert_both_proofs_refuse(&check_histories(after_first_run(3), 4, 3));
 }
 
 #[test]
 fn all_histories_of_five_founders_obey_the_rules() {
     check_histories(after_first_run(5), 3, 2);
+}
+
+/// A restore that loses messages takes many steps, so these histories begin after the first of them.
+#[test]
+fn all_histories_with_a_backup_that_has_run_obey_the_rules() {
+    let uses = [
+        Step::StartBackup,
+        Step::WriteToBackup { is_longer: false },
+        Step::WriteToBackup { is_longer: true },
+    ];
+    for run in [Step::Run(None), Step::RunAndCrash] {
+        for usage in uses {
+            let steps = [Step::BackUp(3), run, usage];
+            check_histories(after_all(after_first_run(3), &steps), 2, 1);
+        }
+    }
 }
 
 #[test]

@@ -7,7 +7,8 @@
 //!
 //! `directory.rs` reads the directories, and `clusters.rs` groups them. `decision.rs` plans the
 //! start, `conflict.rs` compares the logs, `order.rs` says which replicas start first, and `remedy.rs`
-//! finds the ways out of a refusal. The steps after the reading are pure functions. `wording.rs` has the messages.
+//! finds the ways out of a refusal. These steps after the reading are pure functions. `own_entries.rs` counts
+//! what each way out keeps, `permissions.rs` repairs a directory that cannot be read, and `wording.rs` has the messages.
 
 mod clusters;
 mod conflict;
@@ -20,6 +21,8 @@ mod histories;
 #[cfg(test)]
 mod model;
 mod order;
+mod own_entries;
+mod permissions;
 mod remedy;
 mod wording;
 
@@ -35,6 +38,7 @@ pub(super) use decision::{Listing, Plan};
 pub(super) use order::StartOrder;
 pub(super) use wording::{RESTORE_ADVICE, newest_log_advice};
 
+use decision::Refusal;
 use directory::{Directories, Directory};
 use remedy::Remedy;
 
@@ -53,9 +57,16 @@ pub(super) fn plan(data_dir: &Path, mut listing: Listing) -> Result<Plan, LocalE
         listing.running_elsewhere = running_elsewhere(&directories);
     }
     let plan = decision::decide(&listing, &directories).map_err(|reason| {
-        let remedies = remedies(data_dir, &listing, &directories);
-        let text = wording::refusal(data_dir, &content, &directories, reason, &remedies);
-        LocalError::NotServing(text)
+        let details = match reason {
+            Refusal::NoDirectory => wording::other_content(&content),
+            Refusal::Denied => wording::repairs(&permissions::repairs(data_dir, &directories)),
+            _ => {
+                let remedies = remedies(data_dir, &listing, &directories);
+                let own_entries = count_own_entries(data_dir, &directories, &remedies);
+                wording::choices(data_dir, &directories, reason, &remedies, &own_entries)
+            }
+        };
+        LocalError::NotServing(wording::refusal(data_dir, reason, &details))
     })?;
     for id in plan.order.replicas() {
         // The others could serve without this replica, but the user must choose between their messages.
@@ -88,6 +99,21 @@ fn remedies(data_dir: &Path, listing: &Listing, directories: &Directories) -> Ve
     let mut recoverable: Vec<_> = directories.keys().copied().collect();
     recoverable.retain(|id| Survivor::open(&layout::replica_dir(data_dir, *id)).is_ok());
     remedy::find_all(listing, directories, &recoverable)
+}
+
+/// For each of several `remedies`, the number of entries that only it serves. Empty if one of their logs is corrupt.
+fn count_own_entries(data_dir: &Path, directories: &Directories, remedies: &[Remedy]) -> Vec<u64> {
+    if remedies.len() < 2 {
+        return Vec::new();
+    }
+    let paths = remedies.iter().map(|remedy| {
+        let (number, _) = remedy.served(directories)?;
+        Some(layout::replica_dir(data_dir, number))
+    });
+    let paths: Option<Vec<_>> = paths.collect();
+    paths
+        .and_then(|paths| own_entries::count(&paths).ok())
+        .unwrap_or_default()
 }
 
 /// The members without a directory whose peer address is in use on this machine.

@@ -11,7 +11,7 @@ use telegraft_cluster::log::Identity;
 use telegraft_cluster::raft::{Configuration, NodeId};
 
 use super::decision::{Listing, Plan};
-use super::directory::{Directories, Directory, LogEnd};
+use super::directory::{Directories, Directory, LogEnd, hash_term_ends};
 use super::remedy::Remedy;
 use crate::layout::is_content;
 
@@ -34,12 +34,16 @@ pub(super) struct Stored {
     pub(super) origins: Vec<u64>,
     pub(super) messages: BTreeSet<u64>,
     pub(super) voters: Ids,
-    /// The time of the log's last entry. It orders logs as their terms and indexes do.
+    /// The time of the log's last entry, which serves as its index.
     pub(super) last: u64,
     /// Each run and each recovery has a term of its own.
     pub(super) term: u64,
     /// The term and the time of the last entry of each earlier term.
     pub(super) earlier: Vec<(u64, u64)>,
+    /// The terms that a backup has used a second time, each with the message that the backup got in it.
+    pub(super) reused_terms: BTreeMap<u64, u64>,
+    /// What the replica has recorded at its last clean stop.
+    pub(super) record: Option<Record>,
     /// Whether this is a backup that has run elsewhere, and not here since.
     pub(super) has_run_elsewhere: bool,
     /// Whether the user has restored or recovered the directory since it last ran.
@@ -47,6 +51,21 @@ pub(super) struct Stored {
     pub(super) cluster_id: String,
     pub(super) directory_id: u64,
     pub(super) met: BTreeMap<NodeId, u64>,
+}
+
+/// A committed entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Record {
+    entry: (u64, u64),
+    /// The last message up to that entry.
+    message: Option<u64>,
+}
+
+/// How the replicas of a run end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum End {
+    CleanStop,
+    Crash,
 }
 
 /// What the last run has left behind.
@@ -156,6 +175,8 @@ impl World {
             last: 0,
             term: 0,
             earlier: Vec::new(),
+            reused_terms: BTreeMap::new(),
+            record: None,
             has_run_elsewhere: false,
             is_users_choice: false,
             cluster_id: cluster_id.to_owned(),
@@ -168,9 +189,56 @@ impl World {
     /// What the files say.
     pub(super) fn files(&self) -> Directories {
         let directories = self.directories.iter();
-        directories
+        let mut files: Directories = directories
             .map(|(number, stored)| (*number, stored.files()))
-            .collect()
+            .collect();
+        // Otherwise all hashes are equal, and would only slow the search down.
+        if self
+            .directories
+            .values()
+            .any(|stored| !stored.reused_terms.is_empty())
+        {
+            hash_term_ends(&mut files, |number, (term, _)| {
+                Some(fingerprint(
+                    &self.directories[&number].reused_terms.get(&term),
+                ))
+            });
+        }
+        files
+    }
+
+    /// The same world as if all runs had crashed, so that no directory has a record.
+    pub(super) fn without_records(&self) -> World {
+        let mut world = self.clone();
+        for stored in world.directories.values_mut() {
+            stored.record = None;
+        }
+        world
+    }
+
+    /// Whether a directory of the cluster of `log` has a recorded message that `log` lacks.
+    pub(super) fn has_recorded_beyond(&self, log: &Stored) -> bool {
+        let own = self
+            .directories
+            .values()
+            .filter(|stored| stored.cluster == log.cluster);
+        let mut messages = own.filter_map(|stored| stored.record?.message);
+        messages.any(|message| !log.messages.contains(&message))
+    }
+
+    /// Whether two directories of one cluster have different entries in one term.
+    pub(super) fn has_fork(&self, cluster: u64) -> bool {
+        let own = || {
+            self.directories
+                .values()
+                .filter(|stored| stored.cluster == cluster)
+        };
+        own().any(|one| {
+            one.reused_terms.iter().any(|(term, message)| {
+                let differs = |other: &Stored| other.reused_terms.get(term) != Some(message);
+                own().any(|other| other.end_of(*term).is_some() && differs(other))
+            })
+        })
     }
 
     /// What `first_start.rs` does; none if the data directory is not empty.
@@ -233,7 +301,7 @@ impl World {
         Some(())
     }
 
-    /// Starts a copy of the whole cluster that the backup is from, and sends no message.
+    /// Starts a copy of the whole cluster that the backup is from, sends no message, and stops it.
     pub(super) fn start_backup(&mut self) -> Option<()> {
         let (term, last) = (self.tick(), self.tick());
         let backup = self
@@ -242,6 +310,27 @@ impl World {
             .filter(|copy| !copy.has_run_elsewhere)?;
         backup.begin_term(term);
         backup.last = last;
+        backup.stop_cleanly();
+        backup.has_run_elsewhere = true;
+        Some(())
+    }
+
+    /// The same, but the copy gets a message, and crashes. It uses the term in which the original went on, with fewer
+    /// entries or with more.
+    pub(super) fn write_to_backup(&mut self, is_longer: bool) -> Option<()> {
+        let message = self.tick();
+        let backup = self
+            .backup
+            .as_mut()
+            .filter(|copy| !copy.has_run_elsewhere)?;
+        let mut originals = self.last_run.directories.values();
+        let original = originals.find(|stored| stored.cluster == backup.cluster)?;
+        (original.end_of(backup.term) == Some(backup.last)).then_some(())?;
+        let (term, end) = original.term_ends().find(|(term, _)| *term > backup.term)?;
+        backup.begin_term(term);
+        backup.last = if is_longer { message } else { end - 1 };
+        backup.messages.insert(message);
+        backup.reused_terms.insert(term, message);
         backup.has_run_elsewhere = true;
         Some(())
     }
@@ -277,12 +366,12 @@ impl World {
         started.retain(|stored| !absent.contains(&stored.replica));
         let winners = started.iter().filter(|candidate| {
             let votes = started.iter().filter(|voter| {
-                candidate.voters.contains(&voter.replica) && voter.last <= candidate.last
+                candidate.voters.contains(&voter.replica) && voter.end() <= candidate.end()
             });
             votes.count() * 2 > candidate.voters.len()
         });
         // If several can win, assume the worst.
-        winners.min_by_key(|winner| winner.last).copied().cloned()
+        winners.min_by_key(|winner| winner.end()).copied().cloned()
     }
 
     /// Creates the directories that the `plan` bootstraps, and writes `cluster.json`.
@@ -301,7 +390,7 @@ impl World {
 
     /// Runs the cluster, changes its members, and sends a message. Returns none if the cluster
     /// has no majority for that.
-    pub(super) fn run(&mut self, plan: &Plan, change: Option<Change>) -> Option<()> {
+    pub(super) fn run(&mut self, plan: &Plan, change: Option<Change>, end: End) -> Option<()> {
         let before_run = self.directories.clone();
         self.prepare(plan);
         let mut leader = self.elect(plan)?;
@@ -325,7 +414,9 @@ impl World {
                 if is_told {
                     self.replicate(&mut leader, &running);
                 }
-                running.remove(&old);
+                if running.remove(&old) {
+                    self.directories.get_mut(&old)?.stop_cleanly();
+                }
                 self.listing.listed.remove(&old);
                 self.listing.removed.insert(old);
             }
@@ -335,6 +426,11 @@ impl World {
         let copies = [before_run, self.directories.clone()];
         leader.messages.insert(self.tick());
         self.replicate(&mut leader, &running);
+        if end == End::CleanStop {
+            for id in &running {
+                self.directories.get_mut(id)?.stop_cleanly();
+            }
+        }
         let mut directories = self.directories.clone();
         directories.retain(|id, _| running.contains(id));
         self.last_run = Rc::new(LastRun {
@@ -359,6 +455,7 @@ impl World {
             *follower = Stored {
                 replica: *id,
                 directory_id: follower.directory_id,
+                record: follower.record,
                 ..leader.clone()
             };
             follower.met.remove(id);
@@ -367,6 +464,27 @@ impl World {
 }
 
 impl Stored {
+    /// The last entry, in the order in which Raft compares logs.
+    pub(super) fn end(&self) -> (u64, u64) {
+        (self.term, self.last)
+    }
+
+    fn term_ends(&self) -> impl Iterator<Item = (u64, u64)> {
+        self.earlier.iter().copied().chain([self.end()])
+    }
+
+    fn end_of(&self, term: u64) -> Option<u64> {
+        let (_, end) = self.term_ends().find(|(own, _)| *own == term)?;
+        Some(end)
+    }
+
+    fn stop_cleanly(&mut self) {
+        self.record = Some(Record {
+            entry: self.end(),
+            message: self.messages.last().copied(),
+        });
+    }
+
     fn begin_term(&mut self, term: u64) {
         self.earlier.push((self.term, self.last));
         self.term = term;
@@ -385,10 +503,12 @@ impl Stored {
                 directory_id: self.directory_id.to_string(),
             }),
             log: Ok(LogEnd {
-                last: (self.term, self.last),
+                last: self.end(),
                 earlier: [&[(0, 0)], &self.earlier[..]].concat(),
                 current_term: self.term,
                 members: configuration.into(),
+                record: self.record.map(|record| record.entry),
+                hashes: BTreeMap::new(),
             }),
             met: met.map(|(id, known)| (*id, known.to_string())).collect(),
         }

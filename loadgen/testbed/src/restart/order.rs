@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use telegraft_cluster::raft::{LogIndex, NodeId, Term};
 
-use super::clusters::{Logs, can_elect, newest_voter};
+use super::clusters::{Logs, can_elect, can_win, newest_voter};
 use super::directory::LogEnd;
 
 /// The logs of the replicas to start.
@@ -112,6 +112,15 @@ impl StartOrder {
         let deferred = self.deferred();
         let logs = self.logs(|id, log| !deferred.contains(&id) && Some(log.current_term) < term);
         can_elect(&logs, |id| self.blank.contains(&id))
+    }
+
+    /// The logs that the first leader may have: the newest one, and any other that the replicas which do not wait can elect.
+    pub(super) fn possible_leaders(&self) -> Vec<&LogEnd> {
+        let deferred = self.deferred();
+        let logs = self.logs(|id, _| !deferred.contains(&id));
+        let candidates = logs.values().copied();
+        let winners = candidates.filter(|log| can_win(log, &logs, |id| self.blank.contains(&id)));
+        self.newest_log().into_iter().chain(winners).collect()
     }
 
     fn logs(&self, condition: impl Fn(NodeId, &LogEnd) -> bool) -> Logs<'_> {

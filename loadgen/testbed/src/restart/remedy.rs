@@ -20,6 +20,16 @@ pub(super) struct Remedy {
     pub(super) recovered: Option<NodeId>,
 }
 
+impl Remedy {
+    /// The newest log that stays, with the number of its directory. The cluster serves that log.
+    pub(super) fn served<'a>(&self, directories: &'a Directories) -> Option<(NodeId, &'a LogEnd)> {
+        let numbers = self.kept.values();
+        let logs =
+            numbers.filter_map(|number| Some((*number, directories[number].log.as_ref().ok()?)));
+        logs.max_by_key(|(_, log)| log.last)
+    }
+}
+
 /// Returns a remedy for each cluster, or side of a conflict, that can serve its messages again.
 /// `recoverable` has the numbers of the directories that `telegraft recover` can open.
 pub(super) fn find_all(
@@ -32,12 +42,12 @@ pub(super) fn find_all(
     // A stack, so that each cluster's sides follow it.
     let mut sides: Vec<Cluster> = clusters.into_iter().rev().collect();
     while let Some(side) = sides.pop() {
-        if let Some(conflict) = Conflict::find(&newest_logs(&side)) {
+        if let Some(conflict) = find_conflict(&side) {
             // A log that ends before the conflict is on both sides.
             sides.push(without(&side, |log| conflict.is_kept_by(log)));
             sides.push(without(&side, |log| conflict.is_overwritten_by(log)));
         } else if let Some(remedy) = find(listing, directories, recoverable, &side) {
-            if let Some(conflict) = unserved_log(&side, &remedy) {
+            if let Some(conflict) = unserved_log(directories, &side, &remedy) {
                 sides.push(without(&side, |log| conflict.is_overwritten_by(log)));
             }
             if !remedies.contains(&remedy) {
@@ -45,9 +55,17 @@ pub(super) fn find_all(
             }
         }
     }
-    // Those that need no recovery come first, because a recovery cannot be undone.
-    remedies.sort_by_key(|remedy| remedy.recovered.is_some());
+    // ⚠ No file says which side the user wants, so the order must not suggest one.
+    remedies.sort_by(|one, other| one.kept.values().cmp(other.kept.values()));
     remedies
+}
+
+/// An entry at which the logs of `side` divide into two sides.
+fn find_conflict(side: &Cluster) -> Option<Conflict> {
+    let logs = newest_logs(side);
+    Conflict::find_fork(&side.all_logs())
+        .or_else(|| Conflict::find_recorded(&logs))
+        .or_else(|| Conflict::find_on_half(&logs))
 }
 
 fn without<'a>(cluster: &Cluster<'a>, is_left_out: impl Fn(&LogEnd) -> bool) -> Cluster<'a> {
@@ -61,11 +79,9 @@ fn without<'a>(cluster: &Cluster<'a>, is_left_out: impl Fn(&LogEnd) -> bool) -> 
 
 /// The end of a log that the `remedy` does not serve, because the newest one conflicts with it. The
 /// user may want that log, if the newest one is a backup that was started.
-fn unserved_log(cluster: &Cluster, remedy: &Remedy) -> Option<Conflict> {
-    let log_of = |number| cluster.directories[number].log.as_ref().ok();
-    let kept = remedy.kept.values().filter_map(log_of);
-    let newest = kept.max_by_key(|log| log.last)?;
-    let mut logs = cluster.directories.keys().filter_map(log_of);
+fn unserved_log(directories: &Directories, cluster: &Cluster, remedy: &Remedy) -> Option<Conflict> {
+    let (_, newest) = remedy.served(directories)?;
+    let mut logs = cluster.all_logs().into_values();
     logs.find_map(|log| Conflict::between(log, newest))
 }
 

@@ -95,28 +95,43 @@ pub(crate) fn newest_log_advice(data_dir: &Path, newest: &BTreeSet<NodeId>) -> S
     )
 }
 
-pub(super) fn refusal(
+pub(super) fn refusal(data_dir: &Path, reason: Refusal, details: &str) -> String {
+    format!(
+        "the cluster in {} does not start, and nothing was changed. {}{details}",
+        data_dir.display(),
+        reason_text(reason)
+    )
+}
+
+/// The details of a refusal if the `content` of the data directory includes no replica's directory.
+pub(super) fn other_content(content: &[OsString]) -> String {
+    let mut names = list(content.iter().take(MAX_NAMED).map(|name| name.display()));
+    if content.len() > MAX_NAMED {
+        names += &format!(" and {} more", content.len() - MAX_NAMED);
+    }
+    format!(
+        " It holds: {names}.\nTo start afresh, move all that away, or give another \
+         --data-dir. To keep a chat, put its original directories back, or {RESTORE_ADVICE}"
+    )
+}
+
+/// The details of a refusal that these `commands` repair.
+pub(super) fn repairs(commands: &[String]) -> String {
+    format!(
+        "\n  {}\nThen start the cluster again.",
+        commands.join("\n  ")
+    )
+}
+
+/// The details of any other refusal. `own_entries` has the number of entries that only each remedy serves, if known.
+pub(super) fn choices(
     data_dir: &Path,
-    content: &[OsString],
     directories: &Directories,
     reason: Refusal,
     remedies: &[Remedy],
+    own_entries: &[u64],
 ) -> String {
-    let mut text = format!(
-        "the cluster in {} does not start, and nothing was changed. {}",
-        data_dir.display(),
-        reason_text(reason)
-    );
-    if reason == Refusal::NoDirectory {
-        let mut names = list(content.iter().take(MAX_NAMED).map(|name| name.display()));
-        if content.len() > MAX_NAMED {
-            names += &format!(" and {} more", content.len() - MAX_NAMED);
-        }
-        return format!(
-            "{text} It holds: {names}.\nTo start afresh, move all that away, or give another \
-             --data-dir. To keep a chat, put its original directories back, or {RESTORE_ADVICE}"
-        );
-    }
+    let mut text = String::new();
     for (number, directory) in directories {
         text += &describe(data_dir, *number, directory);
     }
@@ -126,27 +141,21 @@ pub(super) fn refusal(
              Otherwise start a new cluster with another --data-dir, or {RESTORE_ADVICE}"
         );
     }
-    if remedies.len() > 1 && reason == Refusal::SeparateClusters {
-        text += "\nChoose one cluster, because their messages cannot be merged.";
-    } else if remedies.len() > 1 {
-        text += "\nChoose one side, because their messages cannot be merged.";
+    if remedies.len() > 1 {
+        let kind = match reason {
+            Refusal::SeparateClusters => "cluster",
+            _ => "side",
+        };
+        text += &format!(
+            "\nChoose one {kind}, because their messages cannot be merged. The order is no recommendation."
+        );
     }
-    for (choice, remedy) in (1..).zip(remedies) {
-        let names = remedy.kept.values().map(|number| format!("node-{number}"));
+    for (position, remedy) in remedies.iter().enumerate() {
         text.push('\n');
         if remedies.len() > 1 {
-            text += &format!("Choice {choice}: ");
+            text += &format!("Choice {}: ", position + 1);
         }
-        if remedy.recovered.is_some() {
-            text += match reason {
-                Refusal::Conflict => "Recover from ",
-                _ => "If you cannot put back the other replicas' latest directories, recover from ",
-            };
-            text += &list(names);
-            text += ". ⚠ Messages that it lacks are lost. Run:";
-        } else {
-            text += &format!("To serve the messages of {}, run:", list(names));
-        }
+        text += &remedy_text(reason, remedy, own_entries.get(position).copied());
         for command in commands(data_dir, remedy) {
             text += &format!("\n  {command}");
         }
@@ -159,6 +168,29 @@ pub(super) fn refusal(
         text += &format!("\nIf an unusable directory had newer messages, {RESTORE_ADVICE}");
     }
     text
+}
+
+/// Says what a `remedy` serves, and what it may lose.
+fn remedy_text(reason: Refusal, remedy: &Remedy, own_entries: Option<u64>) -> String {
+    let action = match (remedy.recovered, reason) {
+        (None, _) => "Serve the messages of",
+        (Some(_), Refusal::Conflict | Refusal::Fork | Refusal::LostCommit) => "Recover from",
+        (Some(_), _) => {
+            "If you cannot put back the other replicas' latest directories, recover from"
+        }
+    };
+    let names = list(remedy.kept.values().map(|number| format!("node-{number}")));
+    let count = match own_entries {
+        None => String::new(),
+        Some(1) => " 1 log entry is only in this choice.".to_owned(),
+        Some(count) => format!(" {count} log entries are only in this choice."),
+    };
+    let warning = if remedy.recovered.is_some() || !remedy.moved_away.is_empty() {
+        " ⚠ Messages that it lacks are lost."
+    } else {
+        ""
+    };
+    format!("{action} {names}.{count}{warning} Run:")
 }
 
 fn reason_text(reason: Refusal) -> &'static str {
@@ -180,10 +212,15 @@ fn reason_text(reason: Refusal) -> &'static str {
             "The log with the latest term would overwrite entries of other logs, which may be \
              acknowledged messages. It may come from a backup that was started:"
         }
-        Refusal::Denied => {
-            "This user may not read a directory, which may have the newest log. Correct its owner \
-             and modes, or go on without it:"
+        Refusal::Fork => {
+            "Some logs have different entries with the same term and index, so two copies of the \
+             cluster have run. One may be a backup that was started:"
         }
+        Refusal::LostCommit => {
+            "The log that it would serve lacks entries that a replica has recorded as committed. \
+             It may come from a backup:"
+        }
+        Refusal::Denied => "This user may not read the directories of all replicas. Run:",
         Refusal::NoMajority => "No majority of the voters has its data:",
     }
 }
@@ -211,7 +248,7 @@ fn describe(data_dir: &Path, number: NodeId, directory: &Directory) -> String {
             )
         }
         Ok(log) => format!("{line} last index {} of term {}", log.last.1, log.last.0),
-        Err(unusable) => format!("{line} cannot be used: {}", unusable.reason),
+        Err(unusable) => format!("{line} cannot be used: {unusable}"),
     }
 }
 
