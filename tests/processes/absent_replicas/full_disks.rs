@@ -90,7 +90,8 @@ impl Lagging {
         let cluster = started
             .expect("the start ends")
             .map_err(|error| error.to_string())?;
-        cluster.kill_all().await.expect("they end");
+        // A full disk has no space for the record of a clean stop.
+        cluster.stop().await.expect("they stop cleanly");
         Ok(())
     }
 }

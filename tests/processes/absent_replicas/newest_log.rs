@@ -31,6 +31,8 @@ impl Stored {
             (1..=3).all(has_it).then_some(())
         })
         .await;
+        // A replica records only what it knows to be committed.
+        self.chat.holds_exactly(&self.sent).await;
         stop(launched).await;
     }
 
@@ -43,24 +45,26 @@ impl Stored {
         stored
     }
 
-    /// Returns a stopped cluster whose replica 3 is from a backup that lacks the last message, and has a later term.
-    async fn with_started_backup() -> Stored {
+    /// Returns a stopped cluster in which all but the `intact` replicas are from a backup that lacks the last message, and
+    /// has a later term.
+    async fn with_started_backup(intact: &[u64]) -> Stored {
         let mut stored = Stored::stopped().await;
         stored.copy_aside(&[1, 2, 3]);
         stored.run_with_later_message().await;
         let original = stored.dir.path().join("original");
         fs::create_dir(&original).expect("it is created");
         let kept = |id: u64| original.join(id.to_string());
-        for id in [1, 2] {
+        for &id in intact {
             fs::rename(stored.replica_dir(id), kept(id)).expect("it exists");
         }
         stored.put_back(&[1, 2, 3]);
         let later = stored.sent.pop();
-        while last_term(&stored.replica_dir(3)) <= last_term(&kept(1)).max(last_term(&kept(2))) {
+        let original_term = intact.iter().map(|id| last_term(&kept(*id))).max();
+        while Some(last_term(&stored.replica_dir(3))) <= original_term {
             stop(stored.serves_with(&[1, 2, 3]).await).await;
         }
         stored.sent.extend(later);
-        for id in [1, 2] {
+        for &id in intact {
             stored.empty(id);
             fs::rename(kept(id), stored.replica_dir(id)).expect("it exists");
         }
@@ -97,17 +101,31 @@ async fn the_newest_log_wins_against_a_majority_of_older_copies() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_started_backup_is_refused_and_the_first_choice_serves_the_majority() {
-    let mut stored = Stored::with_started_backup().await;
+    let mut stored = Stored::with_started_backup(&[1, 2]).await;
     follow(&stored.refuses_twice().await, "Choice 1").await;
     stop(stored.serves_with(&[1, 2]).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_second_choice_serves_a_started_backup() {
-    let mut stored = Stored::with_started_backup().await;
+    let mut stored = Stored::with_started_backup(&[1, 2]).await;
     follow(&stored.refuses_to_start().await, "Choice 2").await;
     stored.sent.pop();
     stop(stored.serves_with(&[3]).await).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_majority_from_a_started_backup_does_not_overwrite_the_only_whole_log() {
+    let mut stored = Stored::with_started_backup(&[1]).await;
+    let refused = stored.refuses_twice().await;
+    let choices = refused
+        .stderr
+        .lines()
+        .filter(|line| line.starts_with("Choice"));
+    let warnings: Vec<bool> = choices.map(|line| line.contains('⚠')).collect();
+    assert_eq!(warnings, [true, true], "{}", refused.stderr);
+    follow(&refused, "Recover from node-1").await;
+    stop(stored.serves_with(&[1]).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

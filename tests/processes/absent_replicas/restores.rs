@@ -3,17 +3,20 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::SystemTime;
 
 use telegraft_cluster::node::cluster_in;
+use telegraft_test_support::skip;
 
 use super::{Stored, stop};
 use crate::damage::find;
 use crate::harness::BINARY;
 use crate::launched::Launched;
-use crate::runs::{Ended, Running, run};
+use crate::runs::{Ended, Running, install, run};
 
 impl Stored {
     async fn recover(&self, id: u64) {
@@ -120,7 +123,7 @@ async fn a_backup_under_a_wrong_id_is_refused_and_the_advice_renames_it() {
     fs::create_dir(stored.replica_dir(2)).expect("it is created");
     let refused = stored.refuses_twice().await;
     let refused = refused.says(&["replica 2 (its name must be node-2), last index "]);
-    follow(&refused, "To serve the messages of node-1").await;
+    follow(&refused, "Serve the messages of node-1").await;
     stored.serves_twice(&[2]).await;
 }
 
@@ -133,7 +136,7 @@ async fn the_advice_swaps_directories_even_if_their_path_needs_quotes() {
     let (plain, odd) = (stored.data_dir(), stored.data_dir() + " of $ada's");
     fs::rename(&plain, &odd).expect("it exists");
     let refused = run(&["cluster", "--data-dir", &odd]).await.exits_with(1);
-    follow(&refused, "To serve the messages of").await;
+    follow(&refused, "Serve the messages of").await;
     fs::rename(&odd, &plain).expect("it exists");
     stored.serves_twice(&[1, 2, 3]).await;
 }
@@ -145,7 +148,7 @@ async fn two_recovered_survivors_are_refused_and_the_advice_serves_one() {
     stored.recover(1).await;
     stored.recover(2).await;
     let refused = stored.refuses_twice().await.says(&["Choose one cluster"]);
-    follow(&refused, "To serve the messages of node-2").await;
+    follow(&refused, "Serve the messages of node-2").await;
     stored.serves_twice(&[2]).await;
 }
 
@@ -247,6 +250,42 @@ async fn a_backup_in_the_wrong_place_is_refused_and_named() {
     fs::remove_dir_all(stored.data_dir()).expect("it exists");
     fs::rename(three, stored.data_dir()).expect("it exists");
     stored.refuses_twice().await.says(&["identity.json"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn directories_of_root_get_only_the_commands_that_give_them_back() {
+    const USER: u32 = 2500;
+    if !rustix::process::geteuid().is_root() {
+        return skip("only root can act as two users");
+    }
+    let stored = Stored::stopped().await;
+    let binary = stored.dir.path().join("telegraft");
+    install(BINARY, &binary);
+    let open_to_all = fs::Permissions::from_mode(0o755);
+    fs::set_permissions(stored.dir.path(), open_to_all).expect("it exists");
+    let data_dir = fs::canonicalize(stored.data_dir()).expect("it exists");
+    let script = format!(
+        "chown -R {USER}:{USER} . && chown -R 0:0 node-1 node-2/log && chmod 0 node-3/identity.json"
+    );
+    let mut shell = Command::new("sh");
+    let shell = Running::start(shell.args(["-ec", &script]).current_dir(&data_dir));
+    shell.ended().await.exits_with(0);
+
+    let mut start = Command::new(binary);
+    start.args(["cluster", "--data-dir"]).arg(&data_dir);
+    let refused = Running::start(start.uid(USER).gid(USER)).ended().await;
+    let stderr = refused.exits_with(1).stderr;
+    let commands: Vec<&str> = stderr
+        .lines()
+        .filter_map(|line| line.strip_prefix("  "))
+        .collect();
+    let data_dir = data_dir.display();
+    let expected = [
+        format!("sudo chown -R {USER}:{USER} {data_dir}/node-1"),
+        format!("sudo chown -R {USER}:{USER} {data_dir}/node-2"),
+        format!("chmod -R u+rwX {data_dir}/node-3"),
+    ];
+    assert_eq!(commands, expected, "{stderr}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

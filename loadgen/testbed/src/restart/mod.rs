@@ -20,6 +20,8 @@ mod examples;
 mod histories;
 #[cfg(test)]
 mod model;
+#[cfg(test)]
+mod on_disk;
 mod order;
 mod own_entries;
 mod permissions;
