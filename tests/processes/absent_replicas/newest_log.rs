@@ -118,12 +118,14 @@ async fn the_second_choice_serves_a_started_backup() {
 async fn a_majority_from_a_started_backup_does_not_overwrite_the_only_whole_log() {
     let mut stored = Stored::with_started_backup(&[1]).await;
     let refused = stored.refuses_twice().await;
-    let choices = refused
-        .stderr
-        .lines()
-        .filter(|line| line.starts_with("Choice"));
-    let warnings: Vec<bool> = choices.map(|line| line.contains('⚠')).collect();
-    assert_eq!(warnings, [true, true], "{}", refused.stderr);
+    for choice in ["Choice 1", "Choice 2"] {
+        let line = refused.stderr.lines().find(|line| line.starts_with(choice));
+        assert!(
+            line.is_some_and(|line| line.contains('⚠')),
+            "{}",
+            refused.stderr
+        );
+    }
     follow(&refused, "Recover from node-1").await;
     stop(stored.serves_with(&[1]).await).await;
 }
