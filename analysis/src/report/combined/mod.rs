@@ -106,11 +106,7 @@ fn attributed(mut same: Vec<Named<'_, Text>>, all: usize) -> Text {
         _ => format!("Each of {names}: "),
     };
     let (_, text) = same.swap_remove(0);
-    if text.is_marked() {
-        Text::warning(names).then(text.unmarked())
-    } else {
-        Text::plain(names).then(text)
-    }
+    text.prefixed(&names)
 }
 
 /// Returns the report with a section for each experiment.

@@ -3,9 +3,7 @@
 use super::by_experiment;
 use crate::lists::distinct;
 use crate::prose::listed;
-use crate::report::document::{
-    Cell, Column, EXPERIMENT_COLUMN, Role, Table, Text, qualified, set_up_sentence,
-};
+use crate::report::document::{Cell, Column, EXPERIMENT_COLUMN, Role, Table, Text, qualified};
 use crate::report::single_experiment::OwnReport;
 
 /// Returns a table with the rows of `tables`. It has their columns, and then one for the experiment.
@@ -32,12 +30,11 @@ pub(super) fn joined(tables: &[(&OwnReport, &Table)], all: &[OwnReport]) -> Tabl
         append(&mut joined, report, table);
         let title = table.own_title.as_ref().filter(|_| !has_one_title);
         let title = title.map(|title| Text::plain(format!("{title}.")));
-        let caption = (!has_one_caption).then(|| table.caption.clone());
-        let set_up = set_up_sentence(&table.set_up).map(Text::plain);
+        let caption = (!has_one_caption).then(|| table.caption.clone().defining());
         let conditions = (!table.conditions.is_empty())
-            .then(|| Text::plain(format!("Conditions: {}.", table.conditions)));
+            .then(|| Text::plain(format!("Conditions: {}.", table.conditions)).defining());
         let own = title.into_iter().chain(caption).chain(table.notes.clone());
-        let own = own.chain(set_up).chain(conditions);
+        let own = own.chain(table.set_up_note()).chain(conditions);
         notes.extend(
             own.filter(|text| !text.content().is_empty())
                 .map(|text| (&*report.name, text)),

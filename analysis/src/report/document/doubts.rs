@@ -3,7 +3,7 @@
 //! A marked cell carries its reasons, and a table derives its notes from its cells. So a note is
 //! there exactly if its mark is. Programs get the plain values.
 
-use super::{Cell, Figure, Note, Table, Text, set_up_sentence};
+use super::{Cell, Figure, Note, ShortNote, Table, Text, set_up_sentence};
 use crate::groups::distortion::{Distortion, WorstRun};
 use crate::lists::{distinct, grouped_by};
 use crate::plots::{Plot, marked_label};
@@ -169,10 +169,19 @@ impl Table {
 
     /// Returns the notes on the cells' doubts, the table's own, and those on its values.
     pub(crate) fn all_notes(&self) -> Vec<Text> {
-        let mut all = [notes(&self.doubts()), self.notes.clone()].concat();
+        let on_doubts = notes(&self.doubts()).into_iter().map(Text::on_marks);
+        let mut all: Vec<Text> = on_doubts.chain(self.notes.clone()).collect();
         all.extend(self.value_notes().iter().map(Note::text));
-        all.extend(set_up_sentence(&self.set_up).map(Text::plain));
+        all.extend(self.set_up_note());
         all
+    }
+
+    /// Returns the description of the experiment as a sentence; `None` if it is empty.
+    pub(crate) fn set_up_note(&self) -> Option<Text> {
+        let description = self.set_up.content();
+        let whole = || vec![ShortNote::set_up(&description)];
+        let short = self.set_up.short_notes().map_or_else(whole, <[_]>::to_vec);
+        Some(Text::plain(set_up_sentence(&description)?).printed_as(short))
     }
 }
 

@@ -4,9 +4,11 @@ mod blanks;
 mod brief;
 mod column_key;
 pub(crate) mod doubts;
+mod flags;
 mod layout;
 mod notes;
 mod rounding;
+mod short_notes;
 mod table;
 pub(crate) mod text;
 mod titles;
@@ -14,13 +16,15 @@ mod titles;
 pub(crate) use blanks::{Role, explanations};
 pub(crate) use column_key::key_with;
 pub(crate) use doubts::Doubt;
+pub(crate) use flags::Flag;
 pub(crate) use layout::OPEN_PLOTS;
 pub(crate) use notes::{MIN_STEAL, Note, NoteKind, OutputKind, RowFacts, Shown, steal_amount};
 pub(crate) use rounding::Rounded;
+pub(crate) use short_notes::ShortNotes;
 pub(crate) use table::{
     BEYOND_TIMEOUT, Cell, Column, ColumnKind, FEW_SAMPLES, MARK, Table, UNKNOWN, are_unknown,
 };
-pub(crate) use text::{Span, Text};
+pub(crate) use text::{ShortNote, Span, Text};
 pub(crate) use titles::{
     EXPERIMENT_COLUMN, MICROBENCH_PREFIX, TableId, qualified, split_qualified,
 };

@@ -7,6 +7,7 @@ use telegraft_formats::results::{Percentile, SettingValue};
 use super::TableId;
 use super::blanks::Role;
 use super::doubts::Doubt;
+use super::flags::Flag;
 use super::notes::{OutputKind, RowFacts, Shown};
 use super::text::Text;
 use crate::groups::metric::Metric;
@@ -22,7 +23,7 @@ pub(crate) struct Table {
     /// Explains the columns. The title is not part of it.
     pub(crate) caption: Text,
     /// The short description of the experiment, which follows the `notes`. May be empty.
-    pub(crate) set_up: String,
+    pub(crate) set_up: Text,
     /// The details of the description, and the machine. Only the table's own files name them, because a report
     /// has them at its beginning.
     pub(crate) conditions: String,
@@ -119,8 +120,8 @@ pub(crate) enum Cell {
         /// The one of the `extras` that readers see in place of `value`.
         shown_extra: Option<&'static str>,
     },
-    /// A cell with [`MARK`] before it.
-    Marked(Box<Cell>),
+    /// A cell with [`MARK`] before it, and the reasons.
+    Marked(Box<Cell>, Vec<Flag>),
     /// A value that may be distorted, or the name of a row of such values. Readers see it with
     /// [`MARK`], and programs get the cell inside. It is never inside another cell.
     Doubted(Box<Cell>, Vec<Doubt>),
@@ -128,6 +129,7 @@ pub(crate) enum Cell {
     PartlyMarked {
         shown: String,
         unmarked: String,
+        flag: Flag,
     },
 }
 
@@ -311,7 +313,7 @@ impl Cell {
     /// Returns the values that CSV has in extra columns, with their keys, for a cell in the column `key`.
     pub(crate) fn extra_values(&self, key: &str) -> Vec<(String, Cell)> {
         match self {
-            Cell::Marked(cell) | Cell::Doubted(cell, _) => cell.extra_values(key),
+            Cell::Marked(cell, _) | Cell::Doubted(cell, _) => cell.extra_values(key),
             Cell::System(_, Some(replicas)) if key == "system" => {
                 vec![("replicas".to_owned(), Cell::count(*replicas))]
             }
@@ -338,10 +340,17 @@ impl Cell {
     }
 
     /// Puts [`MARK`] before the cell.
-    pub(crate) fn marked(self) -> Self {
+    pub(crate) fn marked(self, flag: Flag) -> Self {
+        self.with_marks(vec![flag])
+    }
+
+    /// Puts [`MARK`] before the cell, if there are flags.
+    pub(crate) fn with_marks(self, flags: Vec<Flag>) -> Self {
         match self {
-            Cell::Doubted(cell, doubts) => cell.marked().with_doubts(doubts),
-            cell => Cell::Marked(Box::new(cell)),
+            cell if flags.is_empty() => cell,
+            Cell::Doubted(cell, doubts) => cell.with_marks(flags).with_doubts(doubts),
+            Cell::Marked(cell, earlier) => Cell::Marked(cell, [earlier, flags].concat()),
+            cell => Cell::Marked(Box::new(cell), flags),
         }
     }
 
@@ -354,14 +363,14 @@ impl Cell {
     /// its macro.
     pub(crate) fn withheld_if(self, is_withheld: bool) -> Self {
         if is_withheld && self != Cell::Unknown {
-            Cell::Unknown.marked()
+            Cell::Unknown.marked(Flag::NoRatio)
         } else {
             self
         }
     }
 
-    pub(crate) fn marked_if(self, is_marked: bool) -> Self {
-        if is_marked { self.marked() } else { self }
+    pub(crate) fn marked_if(self, is_marked: bool, flag: Flag) -> Self {
+        if is_marked { self.marked(flag) } else { self }
     }
 
     /// Whether the cell has a warning mark besides that of its doubts. The same character in a
@@ -369,14 +378,14 @@ impl Cell {
     pub(crate) fn is_marked(&self) -> bool {
         matches!(
             self.without_doubts(),
-            Cell::Marked(_) | Cell::PartlyMarked { .. }
+            Cell::Marked(..) | Cell::PartlyMarked { .. }
         )
     }
 
     /// Returns the cell without its warning marks.
     pub(crate) fn unmarked(&self) -> Cell {
         match self {
-            Cell::Marked(cell) | Cell::Doubted(cell, _) => cell.unmarked(),
+            Cell::Marked(cell, _) | Cell::Doubted(cell, _) => cell.unmarked(),
             Cell::PartlyMarked { unmarked, .. } => Cell::text(unmarked),
             cell => cell.clone(),
         }
@@ -385,9 +394,9 @@ impl Cell {
     /// Replaces the text. A mark stays, and so do the replicas of a system.
     fn set_text(&mut self, text: &str) {
         match self {
-            Cell::Marked(cell) | Cell::Doubted(cell, _) => cell.set_text(text),
+            Cell::Marked(cell, _) | Cell::Doubted(cell, _) => cell.set_text(text),
             Cell::System(name, _) => text.clone_into(name),
-            Cell::PartlyMarked { .. } => *self = Cell::text(text).marked(),
+            Cell::PartlyMarked { flag, .. } => *self = Cell::text(text).marked(*flag),
             _ => *self = Cell::text(text),
         }
     }
@@ -406,7 +415,7 @@ impl Cell {
             Cell::System(name, _) => name.clone(),
             Cell::Of(count, all) => format!("{count}/{all}"),
             Cell::Doubted(cell, _) if cell.is_marked() => cell.shown(),
-            Cell::Marked(cell) | Cell::Doubted(cell, _) => format!("{MARK} {}", cell.shown()),
+            Cell::Marked(cell, _) | Cell::Doubted(cell, _) => format!("{MARK} {}", cell.shown()),
         }
     }
 }
@@ -482,14 +491,14 @@ impl Table {
     /// Returns the table without the columns that only programs read, and with labels in place of ids.
     pub(crate) fn for_readers(&self) -> Self {
         let mut table = self.clone().without_columns(|column, _| column.data_only);
-        let note = Text::parse(FEW_SAMPLES);
+        let note = Text::parse(FEW_SAMPLES).on_marks();
         for row in &mut table.rows {
             for (column, cell) in table.columns.iter().zip(row) {
                 let mut labels = column.labels.iter();
                 if let Some((_, label)) = labels.find(|(id, _)| cell.unmarked().shown() == *id) {
                     cell.set_text(label);
                 } else if let Cell::Sparse(number) = *cell {
-                    *cell = Cell::Number(number).marked();
+                    *cell = Cell::Number(number).marked(Flag::FewSamples);
                     table.notes.retain(|other| *other != note);
                     table.notes.push(note.clone());
                 }

@@ -1,6 +1,7 @@
 //! Text with code and emphasis, for all output formats.
 
 use super::MARK;
+use crate::prose::text_if;
 
 /// The columns of a narrow terminal.
 pub(crate) const WIDTH: usize = 80;
@@ -10,6 +11,47 @@ pub(crate) const WIDTH: usize = 80;
 pub(crate) struct Text {
     spans: Vec<Span>,
     is_marked: bool,
+    /// Without it, a table that is handed in prints a note whole, and nothing of a caption.
+    short_form: Option<Box<ShortForm>>,
+}
+
+/// What becomes of a caption or a note in a table that is handed in. A comment has the whole text.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct ShortForm {
+    printed: Vec<ShortNote>,
+    /// The part that defines columns. A paper has it in its text.
+    definitions: Vec<Span>,
+}
+
+/// Sentences for one of the three lines below a table that is handed in.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ShortNote {
+    SetUp(String),
+    Trials(String),
+    /// A fact that changes what a value means.
+    Caveat(String),
+}
+
+impl ShortNote {
+    /// Takes a description, which is no sentence yet. It may begin with a name, which keeps its case.
+    pub(crate) fn set_up(description: &str) -> Self {
+        ShortNote::SetUp(text_if(
+            !description.is_empty(),
+            format!("Set-up: {description}."),
+        ))
+    }
+
+    fn text_mut(&mut self) -> &mut String {
+        let (ShortNote::SetUp(text) | ShortNote::Trials(text) | ShortNote::Caveat(text)) = self;
+        text
+    }
+}
+
+impl From<ShortNote> for Text {
+    /// Returns a text that only a table that is handed in has.
+    fn from(note: ShortNote) -> Text {
+        Text::default().printed_as([note])
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,6 +96,7 @@ impl Text {
         Text {
             spans,
             is_marked: source.contains(MARK),
+            short_form: None,
         }
     }
 
@@ -106,17 +149,92 @@ impl Text {
                 span => spans.push(span.clone()),
             }
         }
-        Text { spans, ..*self }
+        Text {
+            spans,
+            ..self.clone()
+        }
     }
 
     /// Returns the text with `reword` applied to its prose. Code, such as a command, stays.
     pub(crate) fn reworded(mut self, reword: impl Fn(&str) -> String) -> Self {
-        for span in &mut self.spans {
-            if let Span::Plain(text) | Span::Emphasis(text) = span {
+        let reword_prose = |spans: &mut [Span]| {
+            for span in spans {
+                if let Span::Plain(text) | Span::Emphasis(text) = span {
+                    *text = reword(text);
+                }
+            }
+        };
+        reword_prose(&mut self.spans);
+        if let Some(form) = &mut self.short_form {
+            reword_prose(&mut form.definitions);
+            for text in form.printed.iter_mut().map(ShortNote::text_mut) {
                 *text = reword(text);
             }
         }
         self
+    }
+
+    /// Lets a table that is handed in print these notes in place of the text.
+    pub(crate) fn printed_as(mut self, notes: impl IntoIterator<Item = ShortNote>) -> Self {
+        self.short_form = Some(Box::new(ShortForm {
+            printed: notes.into_iter().collect(),
+            definitions: Vec::new(),
+        }));
+        self
+    }
+
+    /// Declares that a note explains marks, which a table that is handed in explains by itself.
+    pub(crate) fn on_marks(self) -> Self {
+        self.printed_as([])
+    }
+
+    /// Declares that a note only defines columns, as a caption does.
+    pub(crate) fn defining(mut self) -> Self {
+        self.short_form = Some(Box::new(self.take_short_form()));
+        self
+    }
+
+    fn take_short_form(&mut self) -> ShortForm {
+        match self.short_form.take() {
+            Some(form) => *form,
+            None => ShortForm {
+                printed: Vec::new(),
+                definitions: self.spans.clone(),
+            },
+        }
+    }
+
+    /// Returns `None` if the text has no short form.
+    pub(crate) fn short_notes(&self) -> Option<&[ShortNote]> {
+        Some(&self.short_form.as_ref()?.printed)
+    }
+
+    pub(crate) fn retain_short_notes(&mut self, is_wanted: impl Fn(&ShortNote) -> bool) {
+        if let Some(form) = &mut self.short_form {
+            form.printed.retain(is_wanted);
+        }
+    }
+
+    /// Returns the part of a caption that defines columns.
+    pub(crate) fn definitions(&self) -> Text {
+        Text {
+            spans: self.clone().take_short_form().definitions,
+            ..Text::default()
+        }
+    }
+
+    /// Puts a prefix before the text, and before each of its short notes. A mark stays in front.
+    pub(crate) fn prefixed(mut self, prefix: &str) -> Self {
+        let mut short_form = self.short_form.take();
+        for note in short_form.iter_mut().flat_map(|form| &mut form.printed) {
+            note.text_mut().insert_str(0, prefix);
+        }
+        let text = if self.is_marked {
+            Text::warning(prefix).then(self.unmarked())
+        } else {
+            Text::plain(prefix).then(self)
+        };
+        Text { short_form, ..text }
     }
 
     /// Removes the warning marks, which in running text would look like footnotes.
@@ -144,8 +262,14 @@ impl Text {
         }
     }
 
-    /// Appends more text.
-    pub(crate) fn then(mut self, more: Text) -> Self {
+    /// Appends more text. If only one of the two has a short form, the other counts as definitions.
+    pub(crate) fn then(mut self, mut more: Text) -> Self {
+        if self.short_form.is_some() || more.short_form.is_some() {
+            let (mut form, added) = (self.take_short_form(), more.take_short_form());
+            form.printed.extend(added.printed);
+            form.definitions.extend(added.definitions);
+            self.short_form = Some(Box::new(form));
+        }
         self.spans.extend(more.spans);
         self.is_marked |= more.is_marked;
         self

@@ -12,6 +12,7 @@ use crate::input::op::Op;
 use crate::input::run::Run;
 use crate::lists::grouped_by;
 use crate::prose::join_non_empty;
+pub(crate) use crate::report::document::Flag;
 use crate::report::document::text::one_line;
 use crate::report::document::{Doubt, Note, RowFacts, Text};
 use crate::report::wording::description::{Description, Scope};
@@ -221,55 +222,6 @@ pub(crate) fn without_interval(value: f64, trials: usize) -> Estimate {
         value,
         interval: None,
         trials,
-    }
-}
-
-/// A caveat on a value.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, strum::Display)]
-pub(crate) enum Flag {
-    #[strum(to_string = "beyond the timeout")]
-    BeyondTimeout,
-    #[strum(to_string = "lower bound")]
-    LowerBound,
-    #[strum(to_string = "too few samples")]
-    FewSamples,
-    #[strum(to_string = "invalid runs left out")]
-    InvalidRuns,
-    #[strum(to_string = "the baseline leaves out invalid runs")]
-    InvalidReferenceRuns,
-    #[strum(to_string = "invalid runs with errors included")]
-    RunsWithErrors,
-    #[strum(to_string = "{0}")]
-    Distorted(Distortion),
-    #[strum(to_string = "{0} (baseline)")]
-    DistortedReference(Distortion),
-    #[strum(to_string = "writes resumed only after the run's end lifted a fault")]
-    LiftedFault,
-    #[strum(to_string = "an audit failed")]
-    FailedAudit,
-    #[strum(to_string = "not audited")]
-    NotAudited,
-    #[strum(to_string = "the search found no rate")]
-    NoRate,
-    #[strum(to_string = "the mean omits failed operations")]
-    FailedOperations,
-    #[strum(to_string = "histograms missing")]
-    MissingHistograms,
-    #[strum(to_string = "unstable search")]
-    Unstable,
-    #[strum(to_string = "no ratio to a baseline")]
-    NoRatio,
-    #[strum(to_string = "the baseline differs in other conditions too")]
-    NotComparable,
-}
-
-impl Flag {
-    /// Returns the distortion of the value, or of its ratio's reference.
-    pub(super) fn distortion(self) -> Option<Distortion> {
-        match self {
-            Flag::Distorted(distortion) | Flag::DistortedReference(distortion) => Some(distortion),
-            _ => None,
-        }
     }
 }
 

@@ -23,6 +23,8 @@ struct Flagged<'m> {
     flag: Flag,
     row: Row,
     metric: &'m str,
+    /// Whether the value is a bound, which has its own sign and no mark.
+    is_bound: bool,
 }
 
 impl Selection<'_> {
@@ -185,7 +187,13 @@ impl Selection<'_> {
                 let mut flags = self.ratio_or_value(row, metric).unwrap_or_default().flags;
                 flags.retain(|flag| flag.distortion().is_none());
                 let metric = self.renames.metric_name(metric);
-                flagged.extend(flags.into_iter().map(|flag| Flagged { flag, row, metric }));
+                let is_bound = flags.iter().any(|flag| flag.is_bound());
+                flagged.extend(flags.into_iter().map(|flag| Flagged {
+                    flag,
+                    row,
+                    metric,
+                    is_bound,
+                }));
             }
         }
         flagged
@@ -248,5 +256,11 @@ fn flag_note(values: &[Flagged<'_>], metric_count: usize, shown: &[&Dimension]) 
         let names = rows.iter().map(|row| label(*row, shown)).collect();
         note += &format!(": {}", up_to(MAX_NAMED, names));
     }
-    Text::warning(note + ".")
+    let note = Text::warning(note + ".");
+    let lacks_mark = |value: &Flagged<'_>| value.is_bound && !value.flag.is_bound();
+    if values.iter().any(lacks_mark) {
+        note
+    } else {
+        note.on_marks()
+    }
 }

@@ -7,12 +7,14 @@ use super::renames::{Rename, Renames};
 use super::selection::Selection;
 use super::{QueryError, notes};
 use crate::groups::distortion::Distortion;
+use crate::lists::distinct;
 use crate::number::Number;
 use crate::prose::{capitalized, join_non_empty, listed, text_if};
 use crate::report::document::text::one_line;
 use crate::report::document::{
-    Cell, Column, ColumnKind, OutputKind, Table, Text, are_unknown, doubts, key_with,
+    Cell, Column, ColumnKind, OutputKind, ShortNote, Table, Text, are_unknown, doubts, key_with,
 };
+use crate::report::wording::captions::UNPAIRED;
 use crate::report::wording::{cells, machine};
 
 /// The options of `telegraft table`.
@@ -168,12 +170,14 @@ pub(super) fn build(
     let mut caption = annotations.caption.then(annotations.trials);
     let scope = selection.scope(annotations.operation.clone());
     if !selection.is_for_report && !scope.is_empty() {
-        caption = caption.then(Text::plain(format!(" Selection: {scope}.")));
+        caption = caption.then(Text::plain(format!(" Selection: {scope}.")).printed_as([]));
     }
     let implied_values = selection.implied_values_note(&implied, column_dimensions);
     annotations.notes.extend(implied_values);
     if let Some(reference) = selection.reference_label() {
-        annotations.notes.push(Text::plain(format!("Ratios are relative to {reference}. A ratio that is estimated from trials can differ from the quotient of its cells.")));
+        annotations
+            .notes
+            .push(ratio_note(selection, &reference, &shown));
     }
 
     // A saved table must explain its dashes. A report has notes of its own on them.
@@ -190,8 +194,14 @@ pub(super) fn build(
 
     let set_up = selection.set_up(&metrics, &[&shown[..], &implied].concat());
     let subtitle = (layout.subtitle.as_deref()).filter(|_| !layout.format.is_machine_readable());
+    let mut filters = one_line(&set_up.other_filters.join("; "));
     if let Some(subtitle) = subtitle {
         annotations.notes.extend(subtitle_notes(subtitle, &set_up));
+        // Without the description, nothing else has the filters on settings.
+        filters = selection.scope_in_words(None);
+    }
+    if !filters.is_empty() {
+        caption = caption.then(ShortNote::Caveat(format!("Selection: {filters}.")).into());
     }
     let lines = selection.lines(&row_dimensions, column_dimensions);
     let shown_by_line = lines.iter().map(|line| selection.shown(line, &[], &shown));
@@ -204,11 +214,12 @@ pub(super) fn build(
             own_title: Some(one_line(&title)),
             // A command's caption has its filters as they were typed.
             set_up: if subtitle.is_some() {
-                String::new()
+                Text::default()
             } else if selection.is_for_report {
-                set_up.with_selection(annotations.operation.as_ref())
+                Text::plain(set_up.with_selection(annotations.operation.as_ref()))
+                    .printed_as([ShortNote::set_up(&set_up.description.printed())])
             } else {
-                set_up.description.short()
+                set_up.description.for_table()
             },
             conditions: machine::conditions(
                 set_up.description.beyond_short(),
@@ -284,7 +295,25 @@ fn subtitle_notes(subtitle: &str, set_up: &SetUp) -> Vec<Text> {
         text_if(!load.is_empty(), format!("Load: {load}.")),
     ];
     let texts = texts.into_iter().filter(|text| !text.is_empty());
-    texts.map(Text::plain).collect()
+    texts
+        .map(|text| Text::plain(&text).printed_as([ShortNote::SetUp(text)]))
+        .collect()
+}
+
+fn ratio_note(selection: &Selection<'_>, reference: &str, shown: &[&Dimension]) -> Text {
+    let baseline = format!("Ratios are relative to {reference}.");
+    let note = Text::plain(format!(
+        "{baseline} A ratio that is estimated from trials can differ from the quotient of its cells."
+    ));
+    let facts = selection.shown(&selection.rows, &[], shown).rows;
+    let directories = distinct(facts.iter().map(|row| row.id.0));
+    let unpaired = (directories.len() > 1).then(|| UNPAIRED.to_owned());
+    note.printed_as(
+        [baseline]
+            .into_iter()
+            .chain(unpaired)
+            .map(ShortNote::Caveat),
+    )
 }
 
 /// Reduces a file name to what the names of LaTeX labels and macros can have.
@@ -304,8 +333,11 @@ fn flagged_cell(value: Cell, flags: &[Flag]) -> Cell {
             Cell::text(format!("≥{}", bound.rounded_down()))
         }
         // A dash cannot carry doubts.
-        Cell::Unknown => value.marked_if(!flags.is_empty()),
-        value => value.marked_if(flags.iter().any(|flag| flag.distortion().is_none())),
+        Cell::Unknown => value.with_marks(flags.to_vec()),
+        value => {
+            let others = flags.iter().filter(|flag| flag.distortion().is_none());
+            value.with_marks(others.copied().collect())
+        }
     }
 }
 
@@ -391,8 +423,7 @@ impl Builder<'_> {
             if is_intended_overload {
                 line_flags.push(format!("{}: {}", column.key, Distortion::Overload));
                 // A bound has its own sign, and never a mark.
-                let is_bound =
-                    flags.contains(&Flag::BeyondTimeout) || flags.contains(&Flag::LowerBound);
+                let is_bound = flags.iter().any(|flag| flag.is_bound());
                 if !is_machine_readable && !is_bound {
                     self.table.csv_only_marks.push((at, column.key.to_string()));
                 }

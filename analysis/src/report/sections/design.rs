@@ -17,7 +17,7 @@ use crate::lists::distinct;
 use crate::number::{rounded_seconds, sig3};
 use crate::prose::{listed, span, text_if};
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Flag, MARK, Table, TableId, Text};
 use crate::report::wording::hosts::{describe_cpu, memory};
 use crate::report::wording::load;
 use crate::report::wording::machine::values_by_directory;
@@ -268,7 +268,11 @@ fn versions(data: &Data) -> Cell {
     if environments.all(is_release_build) {
         Cell::Text(unmarked)
     } else {
-        Cell::PartlyMarked { shown, unmarked }
+        Cell::PartlyMarked {
+            shown,
+            unmarked,
+            flag: Flag::DebugBuild,
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use crate::input::op::ALL;
 use crate::input::run::{P50, P99, Run, missed, recorded_percentile};
 use crate::prose::{capitalized, text_if};
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Flag, Table, TableId, Text};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{invalid_reason, latency};
 use crate::report::wording::description::{Description, Scope};
@@ -39,7 +39,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let mut table = Table::new(TableId::NotCounted, Text::parse(CAPTION), &COLUMNS);
     let groups =
         context.select(|group| !group.is_stress() && group.runs.iter().any(|run| !run.valid()));
-    table.set_up = Description::new(context, &groups, &Scope::of_runs()).short();
+    table.set_up = Description::new(context, &groups, &Scope::of_runs()).for_table();
     for run in runs {
         let mut alone = Group::new(vec![run]);
         // This table shows the values that the others exclude.
@@ -54,7 +54,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let inclusion = text_if(run.is_included(), "Included in the results. ");
         table.about(&[&alone]).row(vec![
             Cell::text(&run.name),
-            Cell::text(reason.trim_start_matches(INVALID)).marked(),
+            Cell::text(reason.trim_start_matches(INVALID)).marked(Flag::Explained),
             Cell::number(Some(run.ok_per_s())),
             percentile(P50),
             percentile(P99),

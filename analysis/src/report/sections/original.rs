@@ -9,7 +9,7 @@ use crate::input::run::{P50, P95, P99, missed, sum};
 use crate::input::system::is_default;
 use crate::number::Number;
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Flag, ShortNote, Table, TableId, Text};
 use crate::report::wording::cells::{self, invalid_reason_in_words};
 use crate::report::wording::{notes, trials};
 
@@ -32,6 +32,8 @@ memory; reads were local and could be stale; 100 closed-loop users each read and
 *Here*: logs on disk, with an fsync before a write is acknowledged, and linearizable reads, unless the \
 configuration says otherwise. The machines differ, so the difference is not a \
 speed-up.";
+
+const CAVEAT: &str = "The original ran on another machine, without fsync and with local reads, so the difference is not a speed-up.";
 
 const NOTE: &str = "\
 Rates and latencies cover reads and sends together. The original counts failed requests in its \
@@ -97,7 +99,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         Column::number("requests", "requests", "").page_only(),
     ];
     let published = published();
-    let mut table = Table::new(TableId::Original, Text::parse(CAPTION), &columns);
+    let caption = Text::parse(CAPTION).then(ShortNote::Caveat(CAVEAT.to_owned()).into());
+    let mut table = Table::new(TableId::Original, caption, &columns);
     let mut measured = Vec::new();
     for target in TARGETS {
         let name = format!("{PREFIX}{target}");
@@ -131,7 +134,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 format!("here, {}{}", group.config().system, group.label)
             };
             let system = Cell::text(system)
-                .marked_if(group.included_runs.is_empty() || !group.minor_flaws().is_empty())
+                .marked_if(group.included_runs.is_empty(), Flag::InvalidRuns)
+                .marked_if(!group.minor_flaws().is_empty(), Flag::Explained)
                 .with_doubts(cells::doubts(&[group]));
             table
                 .about(&[group])

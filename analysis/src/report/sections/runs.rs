@@ -4,13 +4,17 @@ use telegraft_formats::results::cause::Cause;
 use telegraft_formats::results::{RunRow, Steadiness};
 
 use crate::groups::cpu;
+use crate::groups::distortion::Distortion;
+use crate::groups::disturbance::DisturbanceKind;
 use crate::groups::limit::{Limit, limit, limiting_host};
 use crate::input::data::Data;
 use crate::input::run::{Run, non_default_values};
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Table, TableId, Text, UNKNOWN};
+use crate::report::document::{Cell, Column, Flag, Table, TableId, Text, UNKNOWN};
 use crate::report::wording::cells::{ms, run_name};
 use crate::report::wording::description::{Description, Scope};
+
+const STEAL_FLAG: Flag = Flag::Distorted(Distortion::Disturbance(DisturbanceKind::CpuSteal));
 
 const RUNS_CAPTION: &str = "\
 The audit compares what every replica holds with what was acknowledged.";
@@ -56,7 +60,7 @@ pub(super) fn slos(context: &Context<'_>) -> Table {
             let missed = run.rows.iter().any(|row| !row.slo.is_known());
             table.row(vec![
                 run_name(run),
-                Cell::text(results).marked_if(missed),
+                Cell::text(results).marked_if(missed, Flag::Explained),
                 Cell::text(run.verdict()),
             ]);
         }
@@ -105,7 +109,7 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
             .iter()
             .any(|cause| matches!(cause, Cause::Host(_)));
         has_any_steal |= has_steal;
-        cells.extend([busy, stolen.marked_if(has_steal)]);
+        cells.extend([busy, stolen.marked_if(has_steal, STEAL_FLAG)]);
         cells.push(bottleneck(run));
         cells.push(steady_state(run, &steady));
         table.row(cells);
@@ -170,7 +174,7 @@ pub(super) fn shards(data: &Data) -> Table {
         let problems = if problems.is_empty() {
             Cell::text(UNKNOWN)
         } else {
-            Cell::text(problems.join("; ")).marked()
+            Cell::text(problems.join("; ")).marked(Flag::Explained)
         };
         table.row(vec![
             run_name(run),
@@ -234,7 +238,7 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
         ));
     }
     let mut table = Table::new(TableId::EveryRun, caption, &columns);
-    table.set_up = Description::new(context, &context.all(), &Scope::of_runs()).short();
+    table.set_up = Description::new(context, &context.all(), &Scope::of_runs()).for_table();
     for run in &context.data.runs {
         table.row(vec![
             run_name(run),

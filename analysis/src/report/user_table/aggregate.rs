@@ -23,7 +23,7 @@ pub(super) fn table(log: &RunTable, units: Units) -> Option<Table> {
     let requests = log.requests.as_ref()?;
     let aggregates = requests.aggregates.as_ref()?;
     let mut table = Table::new(TableId::Aggregate, caption(requests, aggregates), &[]);
-    table.conditions = notes::conditions(log);
+    notes::add_conditions(&mut table, log);
     let mut add = |column: Column, cell: &dyn Fn(&Aggregate) -> Cell| {
         table.append_column(column, aggregates.iter().map(cell));
     };

@@ -12,8 +12,8 @@ use crate::groups::distortion::Distortion;
 use crate::groups::metric::parse_percentile;
 use crate::number::all_digits;
 use crate::prose::{join_non_empty, span, text_if};
-use crate::report::document::Text;
 use crate::report::document::text::one_line;
+use crate::report::document::{ShortNote, Text};
 use crate::report::query::Filter;
 use crate::report::query::dataset::{
     Annotations, Dataset, Dimension, DimensionKind, Distribution, Flag, Level, MetricInfo,
@@ -377,12 +377,16 @@ impl Dataset for UserDataset<'_> {
         } else {
             "Trials"
         };
+        let counts = span(counts, all_digits).unwrap_or_default();
+        let caption = format!("{noun} per configuration: {counts}.");
+        let conditions = notes::conditions(table);
+        let printed = [
+            ShortNote::set_up(&conditions),
+            ShortNote::Trials(caption.clone()),
+        ];
         Annotations {
-            caption: Text::plain(format!(
-                "{noun} per configuration: {}.",
-                span(counts, all_digits).unwrap_or_default()
-            )),
-            conditions: notes::conditions(table),
+            caption: Text::plain(caption).printed_as(printed),
+            conditions,
             ..Annotations::default()
         }
     }

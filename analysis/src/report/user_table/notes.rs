@@ -10,8 +10,8 @@ use super::{marks, request_notes};
 use crate::lists::{distinct, grouped_by, present};
 use crate::number::times;
 use crate::prose::{listed, text_if};
-use crate::report::document::Text;
 use crate::report::document::text::shortened;
+use crate::report::document::{ShortNote, Table, Text};
 
 /// The most characters of a list of line numbers, or of a condition's value.
 pub(super) const MAX_LIST_CHARS: usize = 60;
@@ -144,6 +144,14 @@ pub(super) fn conditions(table: &RunTable) -> String {
         )
     });
     named.collect::<Vec<_>>().join(", ")
+}
+
+/// Gives a table the [`conditions`] of its source. Nothing tells which of them are defaults, so a
+/// table that is handed in prints all.
+pub(super) fn add_conditions(table: &mut Table, source: &RunTable) {
+    table.conditions = conditions(source);
+    let set_up = ShortNote::set_up(&table.conditions);
+    table.caption = table.caption.clone().then(set_up.into());
 }
 
 pub(super) fn names(columns: &[&Column]) -> String {

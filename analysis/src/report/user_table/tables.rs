@@ -13,7 +13,7 @@ use super::figures::{
 use super::{UserContext, UserDataset, notes};
 use crate::number::mean;
 use crate::prose::text_if;
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Flag, Table, TableId, Text};
 
 const SINGLE_TRIAL_CAPTION: &str =
     "Each configuration has one trial. Confidence intervals and significance tests need three.";
@@ -192,13 +192,15 @@ impl<'t> Builder<'t> {
         let UserContext { table, doubts, .. } = self.context;
         for (at, rows) in table.configurations.iter().enumerate() {
             let cell = &mut self.table.rows[at][position];
-            let marked = cell.clone().marked_if(table.trials(rows) == 0);
+            let marked = cell
+                .clone()
+                .marked_if(table.trials(rows) == 0, Flag::Explained);
             *cell = marked.with_doubts(doubts[at].clone());
         }
     }
 
     fn finish(mut self) -> Table {
-        self.table.conditions = notes::conditions(self.context.table);
+        notes::add_conditions(&mut self.table, self.context.table);
         self.table.command = self.context.view.metrics_command(self.metrics);
         self.table.without_empty_columns()
     }

@@ -8,7 +8,7 @@ use crate::input::run::Run;
 use crate::lists::distinct;
 use crate::number::count;
 use crate::prose::listed;
-use crate::report::document::Cell;
+use crate::report::document::{Cell, Flag};
 
 /// The result of a configuration's audits, which compare what each replica holds with what was
 /// acknowledged.
@@ -55,7 +55,8 @@ impl Audit {
     pub(crate) fn cell(self) -> Cell {
         match self {
             Audit::Ok | Audit::Skipped => Cell::text(self.to_string()),
-            Audit::Failed | Audit::Partly { .. } => Cell::text(self.to_string()).marked(),
+            Audit::Failed => Cell::text(self.to_string()).marked(Flag::FailedAudit),
+            Audit::Partly { .. } => Cell::text(self.to_string()).marked(Flag::Explained),
         }
     }
 }

@@ -9,10 +9,13 @@ use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by};
 use crate::report::context::Context;
-use crate::report::document::{Column, Doubt, Table, TableId, Text};
+use crate::report::document::{Column, Doubt, ShortNote, Table, TableId, Text};
 
 /// A note lists up to this many invalid runs by name. Above that, it only counts them.
 const MAX_NAMED_RUNS: usize = 4;
+
+/// The caveat of a table with ratios whose values come from several directories.
+pub(crate) const UNPAIRED: &str = "Ratios across result directories are unpaired.";
 
 impl Context<'_> {
     /// Returns an empty table whose caption ends with the groups' trials. It has the groups'
@@ -33,8 +36,15 @@ impl Context<'_> {
         let mut notes: Vec<Text> = excluded_runs_note(groups).into_iter().collect();
         notes.extend(load::reads_note(self, groups).map(Text::plain));
         let description = Description::new(self, groups, &Scope::of_columns(columns));
+        let mut caption = Text::parse(caption)
+            .then(trials::in_caption(groups))
+            .then(machine::caveats(self.data, &runs));
+        let has_ratios = columns.iter().any(|column| column.key.contains("ratio"));
+        if has_ratios && spans_directories(groups) {
+            caption = caption.then(ShortNote::Caveat(UNPAIRED.to_owned()).into());
+        }
         Table {
-            set_up: description.short(),
+            set_up: description.for_table(),
             conditions: machine::conditions(
                 description.beyond_short(),
                 machine::describe(self.data, &runs),
@@ -42,11 +52,7 @@ impl Context<'_> {
             notes,
             facts: notes::shown(&[], groups).rows,
             caveats: caveats::sentences(self, groups),
-            ..Table::new(
-                id,
-                Text::parse(caption).then(trials::in_caption(groups)),
-                columns,
-            )
+            ..Table::new(id, caption, columns)
         }
     }
 
@@ -66,10 +72,15 @@ impl Context<'_> {
 /// Says what the ratios between these groups come from. Trials from different directories did not
 /// run side by side.
 pub(crate) fn kind_of_trials(groups: &[&Group<'_>]) -> &'static str {
-    match distinct(groups.iter().map(|group| group.directory())).len() {
-        0 | 1 => "paired trials",
-        _ => "trials that are paired only within a directory",
+    if spans_directories(groups) {
+        "trials that are paired only within a directory"
+    } else {
+        "paired trials"
     }
+}
+
+fn spans_directories(groups: &[&Group<'_>]) -> bool {
+    distinct(groups.iter().map(|group| group.directory())).len() > 1
 }
 
 /// Takes the reason of each run, and counts the runs that share one: `2 runs (its audit failed)`.
@@ -89,12 +100,15 @@ pub(crate) fn excluded_runs_note(groups: &[&Group<'_>]) -> Option<Text> {
     if invalid.is_empty() {
         return None;
     }
-    let parts = if invalid.len() <= MAX_NAMED_RUNS {
+    let sentence = |parts: &[String]| format!("Excluded as invalid: {}.", parts.join(", "));
+    let counted = sentence(&runs_by_reason(
+        invalid.iter().map(|(_, reason)| reason.clone()),
+    ));
+    let whole = if invalid.len() <= MAX_NAMED_RUNS {
         let named = |(name, reason)| format!("{name} ({reason})");
-        invalid.into_iter().map(named).collect()
+        sentence(&invalid.into_iter().map(named).collect::<Vec<_>>())
     } else {
-        runs_by_reason(invalid.into_iter().map(|(_, reason)| reason))
+        counted.clone()
     };
-    let parts = parts.join(", ");
-    Some(Text::warning(format!("Excluded as invalid: {parts}.")))
+    Some(Text::warning(whole).printed_as([ShortNote::Caveat(counted)]))
 }

@@ -18,7 +18,7 @@ use crate::number::{Number, mean, spread, with_ends_apart_from};
 use crate::plots::sweep::{DrawnEstimate, PointValue};
 use crate::plots::{Heading, Latency};
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Doubt, Table, Text};
+use crate::report::document::{Cell, Column, Doubt, Flag, Table, Text};
 use crate::stats::Estimate;
 
 /// Explains the marks on percentiles.
@@ -74,8 +74,8 @@ pub(crate) fn election_doubts(group: &Group<'_>) -> Vec<Doubt> {
 /// Marks a cell that names a group or has its value, if the value may be distorted or lacks many
 /// trials. The mark for invalid runs is also in CSV and JSON.
 pub(crate) fn marked_for(cell: Cell, group: &Group<'_>) -> Cell {
-    let has_invalid_runs = has_many_excluded(group) || !group.minor_flaws().is_empty();
-    cell.marked_if(has_invalid_runs)
+    cell.marked_if(has_many_excluded(group), Flag::InvalidRuns)
+        .marked_if(!group.minor_flaws().is_empty(), Flag::Explained)
         .with_doubts(doubts(&[group]))
 }
 
@@ -124,7 +124,7 @@ pub(crate) fn workload(group: &Group<'_>) -> Cell {
 
 /// Returns a run's name, with a mark if the run is invalid.
 pub(crate) fn run_name(run: &Run) -> Cell {
-    Cell::text(&run.name).marked_if(!run.valid())
+    Cell::text(&run.name).marked_if(!run.valid(), Flag::InvalidRun)
 }
 
 /// Returns the reason why a run is invalid.
@@ -165,7 +165,7 @@ pub(crate) fn trials_of(counted: usize, group: &Group<'_>) -> Cell {
     match all.saturating_sub(counted) {
         // With an invalid run, the CSV file has the column `trials_of`, which programs may read.
         0 if group.minor_flaws().is_empty() => Cell::text(all.to_string()),
-        excluded if are_many(excluded, all) => cell.marked(),
+        excluded if are_many(excluded, all) => cell.marked(Flag::InvalidRuns),
         _ => cell,
     }
 }
@@ -188,7 +188,7 @@ pub(crate) fn pooled(pooled: Option<&PooledLatencies>, percentile: impl Into<Per
     match (latency(pooled.at(percentile)), pooled.left_out) {
         (Cell::Number(number), 0) if pooled.has_few_samples(percentile) => Cell::Sparse(number),
         (cell, 0) | (cell @ Cell::Unknown, _) => cell,
-        (cell, _) => cell.marked(),
+        (cell, _) => cell.marked(Flag::MissingHistograms),
     }
 }
 
@@ -247,7 +247,8 @@ impl Table {
     pub(crate) fn explain_marked_percentiles(mut self) -> Table {
         let mut cells = self.rows.iter().flat_map(|row| zip(&self.columns, row));
         if cells.any(|(column, cell)| column.metric.is_some() && cell.is_marked()) {
-            self.notes.push(Text::warning(MISSING_HISTOGRAMS));
+            self.notes
+                .push(Text::warning(MISSING_HISTOGRAMS).on_marks());
         }
         self
     }

@@ -13,7 +13,9 @@ use crate::groups::pairing::Change;
 use crate::lists::{distinct, grouped_by, present};
 use crate::number::Number;
 use crate::prose::text_if;
-use crate::report::document::{Cell, Column, Doubt, MARK, OutputKind, Shown, Table, TableId, Text};
+use crate::report::document::{
+    Cell, Column, Doubt, Flag, MARK, OutputKind, Shown, Table, TableId, Text,
+};
 use crate::stats::{self, Estimate, LogMean, any_is_significant};
 
 /// A peak or trough that exceeds both ends of its curve by this factor is shown without a test.
@@ -248,7 +250,11 @@ impl Comparison {
         if shown == unmarked {
             Cell::Text(unmarked)
         } else {
-            Cell::PartlyMarked { shown, unmarked }
+            Cell::PartlyMarked {
+                shown,
+                unmarked,
+                flag: Flag::MarkedSide,
+            }
         }
     }
 
@@ -406,9 +412,9 @@ fn notes(rows: &[&Comparison]) -> Vec<Text> {
     let mut points = rows.iter().flat_map(|row| &row.curve.points);
     present([
         (rows.iter().any(is_withheld)).then(|| Text::warning(WITHHELD_NOTE)),
-        (rows.iter().any(is_per_trial)).then(|| Text::plain(PER_TRIAL_NOTE)),
+        (rows.iter().any(is_per_trial)).then(|| Text::plain(PER_TRIAL_NOTE).defining()),
         (points.any(|point| point.value <= 0.0)).then(|| Text::plain(NO_RATIO_NOTE)),
-        has(Verdict::Borderline).then(|| Text::plain(BORDERLINE_NOTE)),
-        has(Verdict::Negligible).then(|| Text::plain(NEGLIGIBLE_NOTE)),
+        has(Verdict::Borderline).then(|| Text::plain(BORDERLINE_NOTE).defining()),
+        has(Verdict::Negligible).then(|| Text::plain(NEGLIGIBLE_NOTE).defining()),
     ])
 }

@@ -3,12 +3,13 @@
 use telegraft_formats::results::Environment;
 
 use super::hosts::{self, describe_cpu};
-use crate::input::data::Data;
+use crate::input::data::{Data, Source};
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by};
+use crate::lists::{distinct, grouped_by, present};
 use crate::number::sig3;
 use crate::prose::join_non_empty;
 use crate::report::document::text::one_line;
+use crate::report::document::{ShortNote, Text};
 
 /// What separates the parts of a line.
 const SEPARATOR: &str = " · ";
@@ -50,6 +51,35 @@ pub(crate) fn describe(data: &Data, runs: &[&Run]) -> String {
         machines.push((machine, &*source.name));
     }
     one_line(&values_by_directory(machines.into_iter()))
+}
+
+/// Returns what a table that is handed in must still print of the machines and builds. The text is
+/// empty in all other outputs.
+pub(crate) fn caveats(data: &Data, runs: &[&Run]) -> Text {
+    let sources = distinct(runs.iter().map(|run| run.source));
+    let come_from = |origin: &str, applies: fn(&Source) -> bool| {
+        let count = sources
+            .iter()
+            .filter(|at| applies(&data.sources[**at]))
+            .count();
+        let values = if count == sources.len() {
+            "Values"
+        } else {
+            "Some values"
+        };
+        (count > 0).then(|| format!("{values} come from {origin}."))
+    };
+    let is_debug_build = |source: &Source| {
+        let environment = source.environment.as_ref();
+        environment.is_some_and(|environment| environment.profile != "release")
+    };
+    let machines = distinct(runs.iter().map(|run| run.machine_and_build));
+    let caveats = present([
+        come_from("a quick draft", |source| source.options.draft),
+        come_from("a debug build", is_debug_build),
+        (machines.len() > 1).then(|| "Machines or builds differ.".to_owned()),
+    ]);
+    Text::default().printed_as(caveats.into_iter().map(ShortNote::Caveat))
 }
 
 /// Returns the value that all directories share. If there are several values, returns each with its

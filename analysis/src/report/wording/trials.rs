@@ -5,7 +5,7 @@ use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by_fit};
 use crate::number::all_digits;
 use crate::prose::{listed, span};
-use crate::report::document::Text;
+use crate::report::document::{ShortNote, Text};
 
 /// The most combinations of trial count and length that a sentence lists separately.
 const MAX_LISTED_PLANS: usize = 3;
@@ -77,4 +77,9 @@ fn seconds(run: &Run) -> f64 {
 pub(crate) fn in_caption(groups: &[&Group<'_>]) -> Text {
     let extent = count_and_length_by_workload(groups);
     Text::plain(extent.map_or_default(|extent| format!(" Based on {extent}.")))
+        .printed_as(short_note(groups))
+}
+
+pub(crate) fn short_note(groups: &[&Group<'_>]) -> Option<ShortNote> {
+    Some(ShortNote::Trials(count_and_length(groups)? + "."))
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::number::Number;
-use crate::report::document::{Cell, Column, Document, Figure, Section, Table, Text};
+use crate::report::document::{Cell, Column, Document, Figure, Flag, Section, Table, Text};
 use crate::report::write_up_source::Quotable;
 use crate::write_up::content::content;
 
@@ -17,7 +17,7 @@ fn document() -> Document {
     let mut table = Table::new("latency", Text::parse("*How* long."), &columns);
     for (system, p99) in [
         (Cell::text("null"), 1.0),
-        (Cell::text("telegraft ×3").marked(), 1234.5),
+        (Cell::text("telegraft ×3").marked(Flag::InvalidRuns), 1234.5),
     ] {
         let [value, low, high] = [p99, p99 * 0.9, p99 * 1.1].map(Number::sig3);
         table.row(vec![

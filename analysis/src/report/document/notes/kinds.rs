@@ -148,6 +148,23 @@ impl NoteKind {
     }
 }
 
+impl Note {
+    /// Returns the phrase for a table that is handed in; `None` if its comments suffice.
+    pub(super) fn below_table(&self) -> Option<&str> {
+        match self.kind {
+            // Such a table has a caveat of its own on machines, and on ratios across directories.
+            NoteKind::OtherMachine | NoteKind::CatchUpResolution => None,
+            NoteKind::OtherDirectory => self.short.as_deref(),
+            NoteKind::ClientTimeout => Some("outages may include the clients' timeout"),
+            NoteKind::MixedProbes => Some("some rows pool probes that met and missed the SLO"),
+            NoteKind::Steal => Some(STEAL_IN_SHORT),
+            _ => self.short.as_deref().or(Some(&self.long)),
+        }
+    }
+}
+
+const STEAL_IN_SHORT: &str = "CPU steal may raise the p99 and above";
+
 /// The long and the short wording of a [`Note`].
 type Wordings = (String, Option<String>);
 

@@ -10,7 +10,7 @@ use std::collections::HashSet;
 pub(crate) use kinds::{MIN_STEAL, NoteKind, RowFacts, steal_amount};
 use strum::VariantArray;
 
-use super::{Table, Text};
+use super::{ShortNote, Table, Text};
 use crate::groups::metric::Metric;
 use crate::prose::capitalized;
 
@@ -66,10 +66,12 @@ impl Note {
     }
 
     pub(crate) fn text(&self) -> Text {
-        match self.kind {
+        let text = match self.kind {
             NoteKind::OtherMachine => Text::warning(self.sentence()),
             _ => Text::plain(self.sentence()),
-        }
+        };
+        let phrase = self.below_table();
+        text.printed_as(phrase.map(|phrase| ShortNote::Caveat(capitalized(phrase) + ".")))
     }
 }
 

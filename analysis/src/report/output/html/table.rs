@@ -206,10 +206,10 @@ fn sort_key(cell: &Cell, kind: ColumnKind) -> Option<String> {
         Cell::Of(count, _) => number(*count as f64),
         Cell::BeyondTimeout => number(f64::INFINITY),
         Cell::Unknown => None,
-        Cell::Marked(cell) | Cell::Doubted(cell, _) if kind != ColumnKind::Text => {
+        Cell::Marked(cell, _) | Cell::Doubted(cell, _) if kind != ColumnKind::Text => {
             sort_key(cell, kind)
         }
-        Cell::Marked(cell) | Cell::Doubted(cell, _) => {
+        Cell::Marked(cell, _) | Cell::Doubted(cell, _) => {
             Some(cell.unmarked().shown().trim().to_owned())
         }
         cell => {

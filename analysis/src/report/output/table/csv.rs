@@ -127,7 +127,7 @@ fn field(cell: &Cell) -> String {
         text @ (Cell::Text(_) | Cell::System(..) | Cell::PartlyMarked { .. }) => {
             spreadsheet_text(&text.shown())
         }
-        Cell::Marked(cell) | Cell::Doubted(cell, _) => field(&cell),
+        Cell::Marked(cell, _) | Cell::Doubted(cell, _) => field(&cell),
     }
 }
 
@@ -188,7 +188,7 @@ mod tests {
         let mut table = Table::new("t", Text::default(), &columns);
         let [value, low, high] = [1234.567, 1200.0, 1300.25].map(Number::sig3);
         table.row(vec![
-            Cell::text("a, \"b\"\n").marked(),
+            Cell::text("a, \"b\"\n").marked(Flag::InvalidRuns),
             Cell::Number(value),
             Cell::Interval(low, high),
         ]);
@@ -213,10 +213,10 @@ mod tests {
         let system = |name: &str, replicas| Cell::System(name.to_owned(), replicas);
         let mut table = Table::new("t", Text::default(), &columns);
         table.row(vec![
-            system("telegraft ×3", Some(3)).marked(),
+            system("telegraft ×3", Some(3)).marked(Flag::InvalidRuns),
             system("null", None),
-            Cell::number(Some(1234.5)).marked(),
-            Cell::Of(10, 12).marked(),
+            Cell::number(Some(1234.5)).marked(Flag::InvalidRuns),
+            Cell::Of(10, 12).marked(Flag::InvalidRuns),
             Cell::text("=1+1"),
         ]);
         table.row(vec![
@@ -249,7 +249,7 @@ mod tests {
         table.row(vec![clients(64.0), Cell::text("1,5"), Cell::text(">1,200")]);
         table.row(vec![
             clients(4_000.0),
-            change.marked(),
+            change.marked(Flag::InvalidRuns),
             Cell::Sparse(Number::sig3(7.0)),
         ]);
         assert_eq!(
@@ -294,7 +294,7 @@ mod tests {
         let mut table = Table::new("t", Text::default(), &[Column::text("label", "label")]);
         table.row(vec![Cell::text("⚠old")]);
         assert_eq!(table.csv(), "label\n⚠old\n");
-        table.row(vec![Cell::text("new⚠").marked()]);
+        table.row(vec![Cell::text("new⚠").marked(Flag::InvalidRuns)]);
         assert_eq!(table.csv(), "label,marked\n⚠old,\nnew⚠,label\n");
     }
 }

@@ -82,7 +82,7 @@ impl Serialize for Cell {
             | Cell::BeyondTimeout
             | Cell::System(..)
             | Cell::Of(..)
-            | Cell::Marked(_)
+            | Cell::Marked(..)
             | Cell::PartlyMarked { .. } => serializer.serialize_str(&self.shown()),
         }
     }

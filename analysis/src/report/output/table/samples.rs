@@ -10,7 +10,7 @@ use telegraft_test_support::assert_golden;
 
 use super::files;
 use crate::number::Number;
-use crate::report::document::{Cell, Column, Table, Text};
+use crate::report::document::{Cell, Column, Flag, Table, Text};
 
 struct ThroughputRow {
     system: &'static str,
@@ -349,7 +349,7 @@ fn latex_tables_are_ascii() {
 /// Returns a text cell, which is marked if `text` begins with `⚠ `.
 fn cell(text: &str) -> Cell {
     match text.strip_prefix("⚠ ") {
-        Some(rest) => Cell::text(rest).marked(),
+        Some(rest) => Cell::text(rest).marked(Flag::InvalidRuns),
         None => Cell::text(text),
     }
 }

@@ -1,7 +1,7 @@
 //! What the text of a subsection states, so that its floats need not repeat it.
 
 use crate::lists::distinct;
-use crate::report::document::{Figure, Table, Text, set_up_sentence};
+use crate::report::document::{Figure, ShortNote, Table, Text, set_up_sentence};
 
 /// Separates the phrases of a set-up.
 const SEPARATOR: &str = "; ";
@@ -33,8 +33,16 @@ impl Stated {
 
     pub(super) fn shorten_table(&self, table: &mut Table) {
         table.fix_value_notes(|_| true);
-        table.set_up = self.beyond(&table.set_up);
-        table.caption = self.shortened(&table.caption);
+        let set_up = self.beyond(&table.set_up.content());
+        // A set-up that keeps its exceptions stays whole, and so keeps its short form.
+        if rules_and_exceptions(&set_up).1.is_empty() {
+            table.set_up = Text::plain(set_up);
+        }
+        let mut caption = self.shortened(&table.caption);
+        if caption.content() != table.caption.content() {
+            caption.retain_short_notes(|note| !matches!(note, ShortNote::Trials(_)));
+        }
+        table.caption = caption;
         table.notes = table
             .notes
             .iter()

@@ -14,7 +14,7 @@ use crate::input::run::Run;
 use crate::lists::{distinct, present};
 use crate::prose::capitalized;
 use crate::report::context::Context;
-use crate::report::document::Text;
+use crate::report::document::{ShortNote, Text};
 use crate::report::query::dataset::{Annotations, Row};
 use crate::report::wording::captions::runs_by_reason;
 use crate::report::wording::cells::{invalid_reason_in_words, is_excluded};
@@ -60,7 +60,11 @@ impl Results<'_> {
             notes.extend(searches::notes(&all).into_iter().map(Text::plain));
             let estimates =
                 searches::estimates(&all).map(|count| format!(" {}.", capitalized(&count)));
-            Text::plain(format!("{} SLO: {slos}.", estimates.unwrap_or_default()))
+            let estimates = estimates.unwrap_or_default();
+            Text::plain(format!("{estimates} SLO: {slos}.")).printed_as([
+                ShortNote::Trials(estimates.trim_start().to_owned()),
+                ShortNote::Caveat(format!("SLO: {slos}.")),
+            ])
         };
         notes.extend(polls.iter().map(Text::plain));
         // A report has this warning at its top.
@@ -83,7 +87,7 @@ impl Results<'_> {
         Annotations {
             essentials,
             precision,
-            trials: trials_caption,
+            trials: trials_caption.then(machine::caveats(self.context.data, described_runs)),
             conditions: machine::describe(self.context.data, described_runs),
             notes,
             operation: if self.split.by_op {

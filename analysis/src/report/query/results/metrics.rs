@@ -9,7 +9,7 @@ use crate::groups::faults::any_lifted_during_outage;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, PooledValue, Replicas, parse_percentile};
 use crate::groups::pairing::{Difference, difference_despite_quorum};
-use crate::groups::search::{Capacity, SearchCaveat};
+use crate::groups::search::Capacity;
 use crate::groups::withheld::Withheld;
 use crate::input::data::Source;
 use crate::input::op::{ALL, Op};
@@ -160,12 +160,7 @@ impl<'a> Entry<'a> {
     }
 
     fn read_search(&self, search: &Capacity<'_>) -> Reading {
-        let caveats = search.caveats().into_iter().map(|caveat| match caveat {
-            SearchCaveat::NoRate => Flag::NoRate,
-            SearchCaveat::LowerBound(_) => Flag::LowerBound,
-            SearchCaveat::Unstable => Flag::Unstable,
-            SearchCaveat::Distorted(distortion) => Flag::Distorted(distortion),
-        });
+        let caveats = search.caveats().into_iter().map(Flag::from);
         Reading {
             estimate: (search.rate_per_s())
                 .map(|rate| without_interval(rate, search.searches.len())),

@@ -9,12 +9,15 @@ use crate::lists::{distinct, grouped_by, present};
 use crate::number::{Number, all_digits};
 use crate::prose::{capitalized, join_non_empty, listed, some_of, text_if};
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Doubt, Figure, Table, TableId, Text, doubts};
+use crate::report::document::{
+    Cell, Column, Doubt, Figure, Flag, ShortNote, Table, TableId, Text, doubts,
+};
 use crate::report::query::{MAX_RATE, PlotLayout, Results, TableLayout, View};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{doubts_on, heading};
 use crate::report::wording::effects::change::Form;
 use crate::report::wording::load::{reads_note, search_note};
+use crate::report::wording::machine;
 use crate::report::wording::searches;
 
 const CAPTION: &str = "The highest rate that meets the SLO, as the median of the estimates. The lowest failing rate is that of the median estimate; a lower bound has none.";
@@ -164,8 +167,14 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let polls = present([reads_note(context, &groups), search_note(context, &groups)]);
     table.notes = polls.into_iter().map(Text::plain).collect();
     table.caveats.clear();
-    table.caption =
-        Text::plain(present([Some(CAPTION.to_owned()), slo_sentence(context)]).join(" "));
+    let slo = slo_sentence(context);
+    let runs: Vec<_> = groups.iter().flat_map(|group| group.runs.clone()).collect();
+    table.caption = Text::plain(CAPTION)
+        .then(
+            Text::plain(slo.as_ref().map_or_default(|slo| format!(" {slo}")))
+                .printed_as(slo.map(ShortNote::Caveat)),
+        )
+        .then(machine::caveats(context.data, &runs));
     if configurations.len() < 2 {
         return table.without_empty_columns();
     }
@@ -181,14 +190,14 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let mut caveats = capacity.caveats();
         // The cell of the rate carries these.
         caveats.retain(|caveat| !matches!(caveat, SearchCaveat::Distorted(_)));
-        let is_marked = !caveats.is_empty();
+        let flags = caveats.iter().copied().map(Flag::from).collect();
         named_caveats.extend(caveats.into_iter().map(|caveat| (name, caveat)));
         let range = match rates[..] {
             [low, .., high] => Cell::Interval(Number::setting(low), Number::setting(high)),
             _ => Cell::Unknown,
         };
         table.row(vec![
-            Cell::text(name).marked_if(is_marked),
+            Cell::text(name).with_marks(flags),
             exact(capacity.rate_per_s()).with_doubts(doubts_on(name, capacity.distortions())),
             range,
             Cell::count(rates.len() as u64),
@@ -200,7 +209,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let names = listed(same_caveat.iter().map(|(name, _)| name), "and");
         table
             .notes
-            .push(Text::warning(format!("{names}: {caveat}.")));
+            .push(Text::warning(format!("{names}: {caveat}.")).on_marks());
     }
     table.without_empty_columns()
 }

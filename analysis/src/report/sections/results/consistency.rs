@@ -13,7 +13,7 @@ use crate::input::system::has_system_file;
 use crate::lists::{distinct, grouped_by};
 use crate::prose::{listed, text_if};
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Role, Table, TableId, Text, explanations};
+use crate::report::document::{Cell, Column, Flag, Role, Table, TableId, Text, explanations};
 use crate::report::wording::audit::{
     Audit, Retention, finding, replicas_audited_in_part, systems_audited_in_part,
 };
@@ -236,7 +236,7 @@ pub(crate) fn table_by_experiment(
         let [experiment, system] = name(same_row[0]).map(Cell::text);
         let is_incomplete = same_row.iter().any(|group| cells::has_many_excluded(group));
         let system = system
-            .marked_if(is_incomplete)
+            .marked_if(is_incomplete, Flag::InvalidRuns)
             .with_doubts(cells::doubts(&same_row));
         rows.push([vec![experiment, system], values(&same_row)].concat());
     }
@@ -245,7 +245,7 @@ pub(crate) fn table_by_experiment(
     table.caption =
         Text::plain("A row covers all configurations of its experiment. ").then(table.caption);
     // Each experiment's subsection has these.
-    table.set_up.clear();
+    table.set_up = Text::default();
     table.caveats.clear();
     table
 }

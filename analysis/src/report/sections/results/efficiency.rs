@@ -11,7 +11,7 @@ use crate::input::op::{ALL, SEND};
 use crate::input::run::Run;
 use crate::number::mean;
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Table, TableId, Text, explanations};
+use crate::report::document::{Cell, Column, ShortNote, Table, TableId, Text, explanations};
 use crate::report::wording::cells::{self, estimate};
 
 /// If more than this fraction of the sends have no known outcome, the log's messages are unknown.
@@ -41,6 +41,8 @@ const COLUMN_CAPTIONS: [(&str, &str); 4] = [
 ];
 
 const MEANS: &str = "Cores, memory, log growth and messages per fdatasync are means over trials.";
+
+const FAULTS_CAVEAT: &str = "Log growth and fdatasyncs leave out the replicas that a fault hit.";
 
 const FAULTS_NOTE: &str = "\
 Log growth and fdatasyncs are those of the replicas that no fault hit, and are unknown after a loss of quorum. \
@@ -92,7 +94,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut runs = context.groups.iter().flat_map(|group| &group.included_runs);
     let has_faults = runs.any(|run| run.has_faults() && run.cluster.is_some());
     if has_faults {
-        table.notes.push(Text::plain(FAULTS_NOTE));
+        table.notes.push(
+            Text::plain(FAULTS_NOTE).printed_as([ShortNote::Caveat(FAULTS_CAVEAT.to_owned())]),
+        );
     }
     table
 }

@@ -15,11 +15,12 @@ use crate::lists::distinct;
 use crate::number::{Number, all_digits, count, mean, sig3};
 use crate::plots::cumulative::{self, Series};
 use crate::plots::marked_label;
-use crate::prose::text_if;
+use crate::prose::{span, text_if};
 use crate::report::context::{Context, keep_first_directory};
-use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Figure, ShortNote, Table, TableId, Text};
 use crate::report::wording::cells::{self, heading};
 use crate::report::wording::description::{Description, OwnName, Scope};
+use crate::report::wording::machine;
 use crate::report::wording::phrases::{self, replicas};
 use crate::stats::Responses;
 
@@ -359,12 +360,18 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let all = by_configuration(context);
     let groups: Vec<&Group<'_>> = all.iter().map(|elections| elections.group).collect();
     let has_trials = groups.iter().any(|group| usable_runs(group).count() > 1);
+    let runs: Vec<_> = groups.iter().flat_map(|group| usable_runs(group)).collect();
+    let trials = groups.iter().map(|group| usable_runs(group).count() as f64);
+    let trials = span(trials, all_digits).map(|count| format!("Trials per row: {count}."));
+    // The standard caption gives the duration of the load, which is irrelevant to elections.
+    let caption = Text::parse(&[CAPTION, if has_trials { TRIALS_CAPTION } else { "" }].concat())
+        .then(Text::default().printed_as(trials.map(ShortNote::Trials)))
+        .then(machine::caveats(context.data, &runs));
     let mut table = Table {
-        // The standard caption gives the duration of the load, which is irrelevant to elections.
-        caption: Text::parse(&[CAPTION, if has_trials { TRIALS_CAPTION } else { "" }].concat()),
+        caption,
         // The standard note excludes runs with an invalid load, but their elections count.
         notes: Vec::new(),
-        set_up: set_up(context, &all),
+        set_up: Text::plain(set_up(context, &all)),
         ..context.table(TableId::Elections, "", &groups, &COLUMNS)
     };
     let time = |ms: f64| match ms {

@@ -15,7 +15,7 @@ use crate::number::{Number, sig3};
 use crate::prose::{capitalized, listed, span, text_if};
 use crate::report::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
 use crate::report::document::{
-    Cell, Column, Role, Table, TableId, Text, are_unknown, explanations,
+    Cell, Column, Role, ShortNote, Table, TableId, Text, are_unknown, explanations,
 };
 use crate::report::sections::finding::{Finding, Qualifiers, after_faults, names};
 use crate::report::wording::cells;
@@ -225,6 +225,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         + &text_if(lacks_writes, NO_WRITES_CAPTION)
         + &text_if(has_catch_ups, CATCH_UP_CAPTION);
     table.prepend_caption(&caption);
+    if has_unknown {
+        let caveat = ShortNote::Caveat("Trials with an unknown outage are left out.".to_owned());
+        table.caption = table.caption.then(caveat.into());
+    }
     // Most columns concern only some faults.
     table
         .without_columns(|column, cells| are_unknown(cells) && !column.key.starts_with("failover_"))

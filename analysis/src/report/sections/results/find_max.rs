@@ -17,7 +17,9 @@ use crate::number::Number;
 use crate::plots::search;
 use crate::prose::{join_non_empty, text_if};
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Doubt, Figure, OutputKind, Table, TableId, Text};
+use crate::report::document::{
+    Cell, Column, Doubt, Figure, Flag, OutputKind, Table, TableId, Text,
+};
 use crate::report::wording::cells::{self, heading, latency_in_plot, numbered};
 use crate::report::wording::load::search_note;
 use crate::report::wording::notes;
@@ -218,7 +220,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 Cell::text(&name).only_if(!name.is_empty()),
                 Cell::text(format!("{estimate}")).only_if(estimates.len() > 1),
                 match (probe.valid, probe.meets) {
-                    (false, _) => Cell::text("not valid").marked(),
+                    (false, _) => Cell::text("not valid").marked(Flag::Explained),
                     (true, true) => Cell::text("yes"),
                     (true, false) => Cell::text("no"),
                 },

@@ -17,7 +17,7 @@ use crate::number::sig3;
 use crate::plots::{self, Colour, MAX_LINES};
 use crate::prose::{join_non_empty, span};
 use crate::report::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
-use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Figure, Flag, Table, TableId, Text};
 use crate::report::sections::figures::latency_figure;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, heading, ms, numbered};
@@ -201,16 +201,16 @@ fn table_of(
         .iter()
         .any(|group| unreliable.contains(&group.directory()))
     {
-        table.notes.push(Text::warning(UNRELIABLE));
+        table.notes.push(Text::warning(UNRELIABLE).on_marks());
     }
     for (group, bound_ms) in measured {
         let name = system(group);
-        let needs_mark = unreliable.contains(&group.directory()) && !name.is_marked();
+        let needs_mark = unreliable.contains(&group.directory());
         let clients = group.config().clients;
         let p50_ms = p50_ms(group);
         table.about(&[group]).row(vec![
             Cell::text(&group.config().workload),
-            name.marked_if(needs_mark),
+            name.marked_if(needs_mark, Flag::UnreliableBound),
             Cell::text(clients.to_string()).only_if(clients != AS_NEEDED),
             Cell::number(Some(bound_ms)),
             Cell::number(p50_ms),

@@ -13,7 +13,7 @@ use crate::input::run::{P50, P90, P99, P999, Run};
 use crate::number::sig3;
 use crate::prose::{listed, text_if};
 use crate::report::context::{Context, keep_first_directory};
-use crate::report::document::{Cell, Column, OutputKind, Table, TableId, Text, doubts};
+use crate::report::document::{Cell, Column, Flag, OutputKind, Table, TableId, Text, doubts};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::load::offered_rate;
 use crate::report::wording::notes;
@@ -100,17 +100,18 @@ fn percentile_table(
                 .as_ref()
                 .map_or(has_results, |latencies| latencies.left_out > 0);
             cells.push(match &latencies {
-                Some(latencies) => {
-                    Cell::count(latencies.operations()).marked_if(latencies.left_out > 0)
-                }
-                None if has_results => Cell::text("none").marked(),
+                Some(latencies) => Cell::count(latencies.operations())
+                    .marked_if(latencies.left_out > 0, Flag::MissingHistograms),
+                None if has_results => Cell::text("none").marked(Flag::MissingHistograms),
                 None => Cell::Unknown,
             });
             table.about(&[group]).row(cells);
         }
     }
     if lacks_histograms {
-        table.notes.push(Text::warning(cells::MISSING_HISTOGRAMS));
+        table
+            .notes
+            .push(Text::warning(cells::MISSING_HISTOGRAMS).on_marks());
     }
     table
 }

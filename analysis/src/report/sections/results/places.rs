@@ -349,7 +349,7 @@ pub(crate) fn warnings(context: &Context<'_>) -> Vec<Text> {
 }
 
 /// Describes what the columns of the table leave out.
-fn set_up(context: &Context<'_>, groups: &[&Group<'_>]) -> String {
+fn set_up(context: &Context<'_>, groups: &[&Group<'_>]) -> Text {
     let shown = [
         Setting::Replicas,
         Setting::Clients,
@@ -363,7 +363,7 @@ fn set_up(context: &Context<'_>, groups: &[&Group<'_>]) -> String {
         // The column of operations stands for the workloads.
         ..Scope::of_keys(shown.map(Key::Of).into_iter().chain([Key::Workload]))
     };
-    Description::new(context, groups, &scope).short()
+    Description::new(context, groups, &scope).for_table()
 }
 
 /// Spells the sites as the suite does, because they are keys for write-ups.

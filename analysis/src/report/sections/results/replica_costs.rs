@@ -15,7 +15,7 @@ use crate::lists::distinct;
 use crate::number::{all_digits, sig3, signed_percent};
 use crate::prose::{listed, text_if};
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, ShortNote, Table, TableId, Text};
 use crate::report::wording::cells;
 use crate::report::wording::notes;
 use crate::report::wording::phrases::ACROSS_DIRECTORIES;
@@ -113,9 +113,10 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
         format!(" Some changes are {ACROSS_DIRECTORIES}."),
     );
     let ranges = text_if(has_ranges, RANGES_NOTE);
+    let note = format!("{NOTE}{ranges}.{unpaired}");
     table
         .notes
-        .insert(0, Text::plain(format!("{NOTE}{ranges}.{unpaired}")));
+        .insert(0, Text::plain(&note).printed_as([ShortNote::Caveat(note)]));
     (table, method_notes)
 }
 

@@ -6,7 +6,7 @@ use crate::lists::{distinct, grouped_by};
 use crate::prose::listed;
 use crate::report::context::Context;
 use crate::report::document::text::shortened;
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Flag, Table, TableId, Text};
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 
 const CAPTION: &str = "\
@@ -35,7 +35,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::text(&context.data.sources[situation.source].name),
             Cell::text(&situation.system),
             Cell::text(&situation.name),
-            Cell::text(situation.result()).marked_if(needs_attention(situation)),
+            Cell::text(situation.result()).marked_if(needs_attention(situation), Flag::Explained),
             Cell::text(&situation.text),
             finding(situation).map_or(Cell::Unknown, Cell::Text),
         ]);

@@ -11,12 +11,12 @@ use crate::groups::group::{Group, main_op};
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::input::op::ALL;
-use crate::input::run::P99;
+use crate::input::run::{P99, Run};
 use crate::input::system::has_system_file;
-use crate::lists::{distinct, grouped_by};
-use crate::prose::text_if;
+use crate::lists::{distinct, grouped_by, present};
+use crate::prose::{capitalized, text_if};
 use crate::report::context::Context;
-use crate::report::document::{Note, NoteKind, OutputKind};
+use crate::report::document::{Note, NoteKind, OutputKind, ShortNote, Text};
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::results::latency::count_with_late_generator;
 use crate::report::sections::results::speed::ratio_to_ceiling;
@@ -24,7 +24,7 @@ use crate::report::sections::results::systems::durability_label;
 use crate::report::sections::results::{elections, replicas, stress, sweep};
 use crate::report::sections::{disturbed, own_program, warnings};
 use crate::report::wording::description::{Description, Scope};
-use crate::report::wording::{notes, trials};
+use crate::report::wording::{machine, notes, trials};
 use crate::stats::MIN_TRIALS;
 
 /// What a fact is about.
@@ -77,10 +77,12 @@ const CPU_LIMIT: &str = "latency may include the limiter's pauses";
 const DELIVERY: &str =
     "time from a send until a room member receives it; other latencies are per request";
 
-/// Explains the table, and names the settings that it has no columns for.
-pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
+/// Returns the groups of the summary's table, and the keys that it has columns for.
+fn groups_and_columns<'c, 'a>(
+    context: &'c Context<'a>,
+    rows: &[Row],
+) -> (Vec<&'c Group<'a>>, Vec<Key>) {
     let mut groups = groups(context);
-    let mut hidden = Hidden::find(context).map(|hidden| format!("{hidden}; see the full report"));
     let settings = rows.first().into_iter().flat_map(|row| &row.settings);
     let mut columns = vec![
         Key::Workload,
@@ -91,12 +93,43 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     if context.is_sweep() {
         // A sweep's table has every configuration, and a column for each varied setting.
         groups = sweep::groups(context);
-        hidden = None;
         columns = Key::varying(&groups);
     } else if elections::is_the_subject(context) {
         // The table of elections has a row for each timeout.
         columns.push(Key::Of(Setting::ElectionTimeout));
     }
+    (groups, columns)
+}
+
+/// Returns what the table prints in place of its [`facts`] if it is handed in.
+pub(super) fn short_form(context: &Context<'_>, rows: &[Row]) -> Text {
+    let (groups, columns) = groups_and_columns(context, rows);
+    let set_up = description(context, &groups, columns).printed();
+    let caveats = present([
+        observed_fsync(&groups).map(|observed| format!("Fsync {observed}.")),
+        generator_delay(&groups).map(|delay| capitalized(&delay) + "."),
+        warnings::few_invalid(context).map(|runs| format!("Left out: {runs}.")),
+        backlog::note(context),
+    ]);
+    let mut printed = vec![ShortNote::set_up(&set_up)];
+    printed.extend(trials::short_note(&groups));
+    printed.extend(caveats.into_iter().map(ShortNote::Caveat));
+    let notes = value_notes(context);
+    for note in notes.iter().map(Note::text) {
+        printed.extend_from_slice(note.short_notes().unwrap_or_default());
+    }
+    let runs: Vec<&Run> = groups.iter().flat_map(|group| group.runs.clone()).collect();
+    Text::default()
+        .printed_as(printed)
+        .then(machine::caveats(context.data, &runs))
+}
+
+/// Explains the table, and names the settings that it has no columns for.
+pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
+    let (groups, columns) = groups_and_columns(context, rows);
+    let load = description(context, &groups, columns).for_summary();
+    let hidden = Hidden::find(context).filter(|_| !context.is_sweep());
+    let hidden = hidden.map(|hidden| format!("{hidden}; see the full report"));
     let has_delivery = rows.iter().any(|row| row.delivery_p50 != LatencyUs::None);
     let left_out = [warnings::few_invalid(context), hidden];
     let unused = &context.data.unused;
@@ -109,7 +142,7 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     let steal = note(NoteKind::Steal).map(|note| note.long.clone());
     let tail = [generator_delay(&groups), steal];
     let all = [
-        (Label::Load, description(context, &groups, columns)),
+        (Label::Load, (!load.is_empty()).then_some(load)),
         (Label::CpuLimit, pauses),
         (Label::Fsync, observed_fsync(&groups)),
         (Label::Trials, trials(&groups)),
@@ -138,7 +171,7 @@ fn clauses(parts: impl IntoIterator<Item = String>) -> Option<String> {
 }
 
 /// Describes the experiment, except what the table's `columns` show.
-fn description(context: &Context<'_>, groups: &[&Group<'_>], columns: Vec<Key>) -> Option<String> {
+fn description(context: &Context<'_>, groups: &[&Group<'_>], columns: Vec<Key>) -> Description {
     let mut scope = Scope {
         shown: columns,
         ..Scope::default()
@@ -147,8 +180,7 @@ fn description(context: &Context<'_>, groups: &[&Group<'_>], columns: Vec<Key>) 
     if replicas::curves(context).len() > 1 {
         scope.selected.push(Key::Of(Setting::Cpus));
     }
-    let text = Description::new(context, groups, &scope).for_summary();
-    (!text.is_empty()).then_some(text)
+    Description::new(context, groups, &scope)
 }
 
 /// For example `before the response? telegraft: yes, mine: no`. Returns `None` without a system

@@ -145,7 +145,7 @@ impl Layout {
         let facts = facts(context, &summary.rows);
         let mut stated: HashSet<_> = value_notes(context).iter().map(|note| note.kind).collect();
         for table in results.iter_mut().chain(&mut tables) {
-            table.set_up.clear();
+            table.set_up = Text::default();
             table.fix_value_notes(|note| stated.insert(note.kind));
             count_equal_faults(context, table);
             *table = table.for_readers();

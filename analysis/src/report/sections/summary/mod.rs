@@ -67,7 +67,9 @@ impl Summary {
         let shown = groups(context).into_iter().map(|one| shown(&[], &[one]));
         Table {
             shown_by_row: shown.enumerate().collect(),
-            caption: Text::plain(self.notes.join(" ")),
+            caption: Text::plain(self.notes.join(" "))
+                .printed_as([])
+                .then(facts::short_form(context, &self.rows)),
             ..rows::table(&self.rows)
         }
     }

@@ -16,7 +16,7 @@ use crate::input::system::system_and_replicas_label;
 use crate::lists::{distinct, grouped_by};
 use crate::report::context::Context;
 use crate::report::context::varied::first_directory_first;
-use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Doubt, Table, TableId, Text};
+use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Doubt, Flag, Table, TableId, Text};
 use crate::report::sections::results::speed::ratio_to_ceiling;
 use crate::report::sections::results::systems;
 use crate::report::wording::audit::Audit;
@@ -165,13 +165,15 @@ impl Row {
         if self.is_intended_overload {
             parts.insert(0, Distortion::Overload.to_string());
         }
-        let cell = Cell::text(parts.join(", ")).marked_if(is_marked);
+        let cell = Cell::text(parts.join(", ")).marked_if(is_marked, Flag::Explained);
         cell.only_if(!parts.is_empty()).with_doubts(disturbances)
     }
 
     /// Returns the cell of the column `interrupted`.
     pub(crate) fn interruption(&self) -> Cell {
-        let after = |run: &Interrupted| Cell::text(format!("after {:.1} s", run.seconds)).marked();
+        let after = |run: &Interrupted| {
+            Cell::text(format!("after {:.1} s", run.seconds)).marked(Flag::Explained)
+        };
         self.interrupted.as_ref().map_or(Cell::Unknown, after)
     }
 }
@@ -387,7 +389,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
         .any(|row| row.system != System::default().to_string());
     for row in rows.iter().map(Row::shown) {
         // A write-up may quote a single cell, so each needs its own mark.
-        let marked = |cell: Cell| cell.marked_if(row.interrupted.is_some());
+        let marked = |cell: Cell| cell.marked_if(row.interrupted.is_some(), Flag::Interrupted);
         let [rate, interval] = estimate(row.ops_per_s);
         let mut cells = vec![
             Cell::text(&row.workload),

@@ -155,8 +155,13 @@ impl Merger<'_> {
             Some(Setting::Placement) if follows_replicas => sites::placed_in(row),
             _ => None,
         };
+        let text = names.text(self.groups, self.scope);
+        let extent = match names.keys[..] {
+            [Key::Workload] => Extent::Workloads(text),
+            _ => Extent::Named(text),
+        };
         Some((
-            Extent::Named(names.text(self.groups, self.scope)),
+            extent,
             Content::Phrase(phrase.unwrap_or_else(|| statement.phrase.clone())),
         ))
     }

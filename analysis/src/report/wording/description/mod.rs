@@ -6,7 +6,7 @@
 //! | `sites.rs` | the words for simulated sites and for a slow replica |
 //! | `merge.rs` | how the statements on several configurations become one list |
 //! | `names.rs` | the names of the configurations for which a phrase holds |
-//! | `shorten.rs` | which phrases a small plot keeps |
+//! | `shorten.rs` | which phrases a small plot keeps, and a table that is handed in |
 //!
 //! An output passes its configurations and its [`Scope`], and prints a part of the list. It decides
 //! nothing else, so a new setting needs no code in any output.
@@ -144,12 +144,12 @@ struct Item {
 enum Extent {
     /// All of them, unless an exception says otherwise.
     General,
+    /// Those of the workloads with these names.
+    Workloads(String),
+    /// Those with these names, which are not only those of workloads.
     Named(String),
     /// Those with these indexes, for which the output has no names.
-    Counted {
-        members: Vec<usize>,
-        total: usize,
-    },
+    Counted { members: Vec<usize>, total: usize },
 }
 
 #[derive(Clone, Debug)]
@@ -268,7 +268,7 @@ impl Description {
                     general.extend(phrases);
                     continue;
                 }
-                Extent::Named(names) => names.clone(),
+                Extent::Workloads(names) | Extent::Named(names) => names.clone(),
                 Extent::Counted { members, total } => {
                     format!("{} of {total} configurations", members.len())
                 }

@@ -1,14 +1,19 @@
 //! Decides which phrases of a description stay if a plot has no room for all, or if the user
-//! replaces the description.
+//! replaces the description. It also shortens the description of a table that is handed in.
 
 use std::cmp::Reverse;
 
 use telegraft_formats::settings::Setting;
 
 use super::statement::{Prominence, Property};
-use super::{Description, Item};
+use super::{Content, Description, Extent, Item};
 use crate::groups::key::Key;
 use crate::lists::distinct;
+use crate::prose::listed;
+use crate::report::document::{ShortNote, Text};
+
+/// A longer description leaves out the loads of single workloads, if its table is handed in.
+const MAX_PRINTED_CHARS: usize = 160;
 
 impl Property {
     /// Returns the property that stands for all those with which this one stays or goes. ⚠ A phrase
@@ -52,6 +57,13 @@ impl Item {
         self.is_essential() || (self.prominence == Prominence::Notable && is_condition)
     }
 
+    /// Whether the item is a part of the load that only some workloads have.
+    fn is_own_load(&self) -> bool {
+        matches!(self.extent, Extent::Workloads(_))
+            && !self.is_qualifier()
+            && self.property != Property::Replay
+    }
+
     /// Whether a sentence that names these keys already says what the item says.
     fn is_among(&self, named: &[Key]) -> bool {
         match self.property {
@@ -68,6 +80,41 @@ impl Item {
 }
 
 impl Description {
+    /// Returns [`Self::short`] as the set-up of a table.
+    pub(crate) fn for_table(&self) -> Text {
+        Text::plain(self.short()).printed_as([ShortNote::set_up(&self.printed())])
+    }
+
+    /// Like [`Self::short`], for a table that is handed in. In a long description, a workload's name
+    /// stands for its load. ⚠ Open loops are still named, because their throughput is no capacity.
+    pub(crate) fn printed(&self) -> String {
+        let whole = self.short();
+        let notable = self.items.iter().cloned();
+        let notable = notable.filter(|item| item.prominence == Prominence::Notable);
+        let (own_loads, mut items): (Vec<Item>, Vec<Item>) = notable.partition(Item::is_own_load);
+        if whole.chars().count() <= MAX_PRINTED_CHARS || own_loads.is_empty() {
+            return whole;
+        }
+        let open_loops = own_loads.iter().filter_map(|item| match &item.extent {
+            Extent::Workloads(names) if item.property == Property::of(Setting::Rate) => Some(names),
+            _ => None,
+        });
+        let open_loops = listed(distinct(open_loops), "and");
+        let mut add = |extent, phrase: &str| {
+            items.push(Item {
+                extent,
+                content: Content::Phrase(phrase.to_owned()),
+                ..own_loads[0].clone()
+            });
+        };
+        add(Extent::General, "some workloads have their own load");
+        if !open_loops.is_empty() {
+            add(Extent::Workloads(open_loops), "open loop");
+        }
+        let selected = Vec::new();
+        Description { items, selected }.short()
+    }
+
     /// Returns the phrases that a small plot keeps longest.
     pub(crate) fn essentials(&self) -> String {
         self.list(Item::is_essential)

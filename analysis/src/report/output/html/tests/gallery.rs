@@ -1,7 +1,7 @@
 //! Sample documents for tests of the HTML page.
 
 use crate::number::Number;
-use crate::report::document::{Block, Cell, Column, Document, Figure, Section, Table, Text};
+use crate::report::document::{Block, Cell, Column, Document, Figure, Flag, Section, Table, Text};
 
 /// Text from a file that tries to inject markup.
 pub(super) const HOSTILE: &str = "<script>alert(1)</script>\"'&`</title></style><!-- \u{202e}\u{0}";
@@ -58,7 +58,7 @@ fn runs_table(name: &'static str, rows: u32) -> Table {
         let run = format!("telegraft-{}-write-heavy-t{index}", 1 + index % 5);
         let is_invalid = index % 11 == 5;
         table.row(vec![
-            Cell::text(run).marked_if(is_invalid),
+            Cell::text(run).marked_if(is_invalid, Flag::InvalidRun),
             Cell::text(if is_invalid {
                 "invalid:generator-saturated"
             } else {
@@ -87,7 +87,7 @@ fn runs_table(name: &'static str, rows: u32) -> Table {
                 Cell::number(Some(value / 7.0))
             },
             match index % 17 {
-                3 => Cell::text("4,500").marked(),
+                3 => Cell::text("4,500").marked(Flag::InvalidRuns),
                 _ => Cell::count(u64::from(index) * 1973),
             },
             Cell::count(u64::from(index % 2)),
@@ -307,8 +307,8 @@ pub(super) fn small() -> Document {
         Cell::BeyondTimeout,
     ]);
     table.row(vec![
-        Cell::text("null").marked(),
-        Cell::text("1,234").marked(),
+        Cell::text("null").marked(Flag::InvalidRuns),
+        Cell::text("1,234").marked(Flag::InvalidRuns),
         Cell::Unknown,
         Cell::number(Some(1234.5)),
     ]);

@@ -10,7 +10,7 @@ use base64::prelude::BASE64_STANDARD;
 use sha2::{Digest as _, Sha256};
 
 use super::*;
-use crate::report::document::{Cell, Column, Table};
+use crate::report::document::{Cell, Column, Flag, Table};
 use gallery::{HOSTILE, gallery, small};
 use telegraft_test_support::assert_golden;
 
@@ -137,10 +137,13 @@ fn text_from_files_is_escaped() {
     section.warnings(vec![Text::plain(HOSTILE)]);
     let columns = [Column::text("run", "run"), Column::number("n", "n", "")];
     let mut table = Table::new("runs", Text::plain(HOSTILE), &columns);
-    table.row(vec![Cell::text(HOSTILE), Cell::text(HOSTILE).marked()]);
+    table.row(vec![
+        Cell::text(HOSTILE),
+        Cell::text(HOSTILE).marked(Flag::InvalidRuns),
+    ]);
     // The sort key is an attribute.
     table.row(vec![
-        Cell::text(HOSTILE).marked(),
+        Cell::text(HOSTILE).marked(Flag::InvalidRuns),
         Cell::text("1\" onclick=\"x"),
     ]);
     table.notes.push(Text::plain(HOSTILE));
@@ -221,7 +224,7 @@ fn the_policy_allows_only_our_script() {
 #[test]
 fn a_question_without_an_answer_takes_one_line() {
     let mut table = Table::new("slos", Text::default(), &[Column::text("run", "run")]);
-    table.row(vec![Cell::text("a").marked()]);
+    table.row(vec![Cell::text("a").marked(Flag::InvalidRuns)]);
     let mut question = Section::question("goals", "Were the goals met?");
     question.table(table);
     let page = |question: &Section| {

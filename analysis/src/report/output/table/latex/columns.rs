@@ -233,6 +233,7 @@ fn shown(cell: &Cell) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::report::document::Flag;
     use crate::report::document::Text;
 
     fn column(cells: Vec<Cell>, kind: Column) -> LatexColumn {
@@ -273,7 +274,7 @@ mod tests {
             Cell::number(Some(4.2)),
             Cell::BeyondTimeout,
             Cell::Unknown,
-            Cell::text("none").marked(),
+            Cell::text("none").marked(Flag::InvalidRuns),
         ];
         let converted = column(cells, Column::number("n", "n", "ms"));
         assert_eq!(
@@ -287,7 +288,7 @@ mod tests {
     fn counts_are_aligned_right_and_headers_wrap() {
         let counts = vec![
             Cell::text("1,234"),
-            Cell::text("2/3").marked(),
+            Cell::text("2/3").marked(Flag::InvalidRuns),
             Cell::Unknown,
         ];
         let converted = column(counts, Column::text("c", "valid trials"));

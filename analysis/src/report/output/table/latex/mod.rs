@@ -10,6 +10,7 @@
 mod columns;
 pub(in crate::report) mod escape;
 mod layout;
+mod notes;
 mod reshape;
 #[cfg(test)]
 mod tests;

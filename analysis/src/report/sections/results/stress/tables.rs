@@ -12,7 +12,7 @@ use crate::input::stress::{Stress, StressOutcome};
 use crate::lists::grouped_by;
 use crate::number::count;
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Role, Table, Text};
+use crate::report::document::{Cell, Column, Flag, Role, Table, Text};
 
 const RUNS_CAPTION: &str = "\
 *Operations*: all that were checked, with any outcome. *Messages*: the acknowledged ones. *Unknown*: sends \
@@ -48,13 +48,20 @@ fn empty_table(
 ) -> Table {
     Table {
         conditions: conditions(context),
-        ..Table::new(name, Text::parse(caption), columns)
+        ..Table::new(
+            name,
+            Text::parse(caption).then(answer::short_notes(context)),
+            columns,
+        )
     }
 }
 
 /// Returns the run's name, with a mark unless the run was consistent.
 pub(super) fn run_name(stress: &Stress) -> Cell {
-    Cell::text(&stress.name).marked_if(stress.outcome() != StressOutcome::Consistent)
+    Cell::text(&stress.name).marked_if(
+        stress.outcome() != StressOutcome::Consistent,
+        Flag::NotConsistent,
+    )
 }
 
 /// A row for each run.
@@ -155,7 +162,7 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
             ),
         };
         table.row(vec![
-            Cell::text(kind.name()).marked_if(runs_without_effect > 0),
+            Cell::text(kind.name()).marked_if(runs_without_effect > 0, Flag::NoEffect),
             runs,
             Cell::count(total(|tally| tally.scheduled)),
             Cell::count(total(|tally| tally.done)),
@@ -165,10 +172,13 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
     }
     let frames = proxy_total(context, |links| links.frames);
     if frames > 0 {
-        table.notes.push(Text::plain(format!(
-            "The replicas sent {} frames to each other in total.",
-            count(frames)
-        )));
+        table.notes.push(
+            Text::plain(format!(
+                "The replicas sent {} frames to each other in total.",
+                count(frames)
+            ))
+            .defining(),
+        );
     }
     if verdicts(context).any(|verdict| in_namespaces(verdict) && !verdict.cuts_counted) {
         table.notes.push(Text::warning(

@@ -22,6 +22,7 @@ use crate::report::query::{Results, View};
 use crate::report::sections::finding::{of_metrics, on_setting};
 use crate::report::wording::cells;
 use crate::report::wording::effects::{self, Comparison, Curve, Point, Ratio};
+use crate::report::wording::machine;
 use crate::report::wording::notes;
 use crate::stats::NOISE;
 
@@ -227,6 +228,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     }
     let mut table = effects::table(&comparisons);
     table.command = commands.join("\n");
+    let runs: Vec<_> = context.data.runs.iter().collect();
+    table.caption = table.caption.then(machine::caveats(context.data, &runs));
     table
 }
 

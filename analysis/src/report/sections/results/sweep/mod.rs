@@ -147,7 +147,9 @@ fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
                 .map(|group| label(context, &[**group], None));
             note += &format!(" ({})", join_non_empty(rows, "; "));
         }
-        notes.push(Text::plain(note + "."));
+        let note = Text::plain(note + ".");
+        let only_defines = failover::is_outage(same_fault[0]);
+        notes.push(if only_defines { note.defining() } else { note });
     }
     notes
 }

@@ -1,0 +1,100 @@
+//! Writes the notes below a table, the comments with their long form, and the symbols of marks.
+
+use super::escape::marked_up;
+use super::macro_name;
+use crate::prose::{join_non_empty, text_if};
+use crate::report::document::text::wrap_to;
+use crate::report::document::{Cell, ShortNotes, Table, Text};
+
+/// The most characters of a comment on one line.
+const COMMENT_WIDTH: usize = 110;
+
+/// The notes of a table.
+pub(super) struct Notes {
+    /// The beginning of the names of its macros.
+    prefix: String,
+    short: ShortNotes,
+    whole: Vec<Text>,
+}
+
+impl Notes {
+    pub(super) fn new(table: &Table) -> Notes {
+        Notes {
+            prefix: macro_name(&table.name),
+            short: table.short_notes(),
+            whole: table.whole_notes(),
+        }
+    }
+
+    /// Returns the lines of comments that tell authors what they can replace, and all that is not printed.
+    pub(super) fn comments(&self) -> String {
+        let prefix = &self.prefix;
+        let advice = format!(
+            "To replace a text, define its macro before \\input: \\{prefix}Caption, \\{prefix}Note (the trials) or \
+             \\{prefix}Marks (the set-up, the marks and the caveats)."
+        );
+        let texts = self.whole.iter().map(|text| text.terminal());
+        let texts = [advice].into_iter().chain(texts);
+        let lines = texts.flat_map(|text| wrap_to(COMMENT_WIDTH, &text, "  "));
+        lines.map(|line| format!("% {line}\n")).collect()
+    }
+
+    /// Returns what follows the last row. The layout adds a sentence on its `intervals`, and one for
+    /// each of its `constants`.
+    pub(super) fn below(&self, intervals: &str, constants: &[Text]) -> String {
+        let ShortNotes {
+            set_up,
+            trials,
+            marks,
+            caveats,
+        } = &self.short;
+        let prefix = &self.prefix;
+        let prose = |text: &Text| marked_up(text.clone().unmarked().spans());
+        let set_up = [Text::plain(set_up)].into_iter().chain(constants.to_vec());
+        let set_up = join_non_empty(set_up.map(|text| prose(&text)), " ");
+        let trials = join_non_empty([trials.clone(), intervals.to_owned()], " ");
+        let trials = prose(&Text::plain(trials));
+        let marks = marks.iter().map(|mark| {
+            let reason = prose(&Text::plain(&mark.reason));
+            format!("{}{reason}.", superscript(&[mark.symbol]))
+        });
+        let marks = join_non_empty(marks.chain(caveats.iter().map(prose)), "\n");
+        let set_up = text_if(
+            !set_up.is_empty(),
+            format!("\\ifdefined\\{prefix}Marks\\else\n{set_up}\\par\n\\fi\n"),
+        );
+        format!(
+            "\\par\\smallskip\n\\begin{{minipage}}{{\\linewidth}}\n\\footnotesize\n{set_up}\
+             \\providecommand{{\\{prefix}Note}}{{{trials}}}\n\
+             \\providecommand{{\\{prefix}Marks}}{{{marks}}}\n\
+             \\{prefix}Note\\par\n\\{prefix}Marks\n\\end{{minipage}}\n"
+        )
+    }
+
+    /// Returns the number of printed characters.
+    pub(super) fn chars(&self) -> usize {
+        let short = &self.short;
+        let reasons = short.marks.iter().map(|mark| mark.reason.clone());
+        let texts = reasons.chain(short.caveats.iter().map(Text::content));
+        let texts = texts.chain([short.set_up.clone(), short.trials.clone()]);
+        texts.map(|text| text.chars().count()).sum()
+    }
+}
+
+/// Returns the symbols of a cell's marks. They follow its value.
+pub(super) fn symbols(cell: &Cell) -> String {
+    superscript(&cell.symbols())
+}
+
+/// The signs come from the math fonts, because those of the text are bitmaps without cm-super.
+fn superscript(symbols: &[char]) -> String {
+    let command = |symbol: &char| match symbol {
+        '†' => "\\dagger".to_owned(),
+        '‡' => "\\ddagger".to_owned(),
+        '§' => "\\mathsection".to_owned(),
+        '¶' => "\\mathparagraph".to_owned(),
+        letter => format!("\\mathrm{{{letter}}}"),
+    };
+    let commands: String = symbols.iter().map(command).collect();
+    text_if(!symbols.is_empty(), format!("$^{{{commands}}}$"))
+}
