@@ -45,8 +45,12 @@ impl Quotable {
         let report_on = |entry: &Entry| OwnReport::new(entry, &entry.context());
         let reports: Vec<OwnReport> = entries.par_iter().map(report_on).collect();
         let combined = (reports.len() > 1).then(|| {
-            let summary = combined::summary(&Context::new(&whole), &reports);
-            combined::document(&whole, &summary, &entries, &reports)
+            let context = Context::new(&whole);
+            let summary = combined::summary(&context, &reports);
+            Quotable {
+                configurations: Configurations::new(&context),
+                ..Quotable::new(combined::document(&whole, &summary, &entries, &reports))
+            }
         });
         let experiments = reports.into_iter().map(|own| Quotable {
             name: Some(own.id),
@@ -56,9 +60,9 @@ impl Quotable {
         });
         let mut experiments: Vec<Quotable> = experiments.collect();
         Ok(match combined {
-            Some(document) => Quotable {
+            Some(combined) => Quotable {
                 experiments,
-                ..Quotable::new(document)
+                ..combined
             },
             None => experiments.remove(0),
         })

@@ -97,6 +97,12 @@ pub enum Problem {
         /// The column that has the table's number.
         column: String,
     },
+    /// A key of the set-up names a setting that varies, or that its workload lacks.
+    #[error("`{key}` has several values, or none; `set-up/WORKLOAD/COLUMN` takes one workload")]
+    NotConstant {
+        /// The key in the marker.
+        key: String,
+    },
     /// The results that the marker names cannot be read.
     #[error("the results in {} cannot be used: {reason}", path.display())]
     Results {

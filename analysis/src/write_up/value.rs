@@ -4,10 +4,10 @@ use super::content::{Content, experiment, find, table, unknown_name};
 use super::error::Problem;
 use super::markers::{EXPERIMENT, FROM};
 use super::warning::Concern;
-use crate::prose::text_if;
+use crate::prose::{join_non_empty, text_if};
 use crate::report::document::text::escape;
 use crate::report::document::{Cell, Note, split_qualified};
-use crate::report::keys::{self, Fit, KeyedTable, Quote};
+use crate::report::keys::{self, Fit, KeyedTable, Quote, SET_UP};
 use crate::report::write_up_source::Quotable;
 
 /// Follows a marked value. The mark of the reports would stop pdfLaTeX.
@@ -22,9 +22,10 @@ struct Key<'k> {
 
 /// Returns the cell with this key.
 pub(super) fn value(report: &Quotable, key: &str) -> Result<Content, Problem> {
-    let parts = key.split_once('/').and_then(|(table, rest)| {
-        let (row, column) = rest.rsplit_once('/')?;
-        Some(Key { table, row, column })
+    let parts = key.split_once('/').map(|(table, rest)| {
+        // The row of a whole experiment's set-up has no name.
+        let (row, column) = rest.rsplit_once('/').unwrap_or(("", rest));
+        Key { table, row, column }
     });
     let Some(mut parts) = parts else {
         return Err(Problem::MalformedKey {
@@ -86,10 +87,13 @@ pub(super) fn value(report: &Quotable, key: &str) -> Result<Content, Problem> {
                     key: key.to_owned(),
                     column,
                 }),
+                Quote::NotConstant => Err(Problem::NotConstant {
+                    key: key.to_owned(),
+                }),
             };
         }
     }
-    let (table, _) = key.split_once('/').expect("it has three parts");
+    let (table, _) = key.split_once('/').expect("it has a table and a column");
     let mut keys = Vec::new();
     for fit in all.iter().filter(|fit| !lacks_column(fit)) {
         let name = fit.keyed.experiment.filter(|_| all.len() > 1);
@@ -99,7 +103,7 @@ pub(super) fn value(report: &Quotable, key: &str) -> Result<Content, Problem> {
             .iter()
             .filter_map(|row| fit.keyed.rows.shortest(*row))
         {
-            keys.push(format!("{table}/{row}/{}{origin}", parts.column));
+            keys.push(join_non_empty([table, row, parts.column].map(str::to_owned), "/") + &origin);
         }
     }
     Err(Problem::AmbiguousKey {
@@ -110,9 +114,13 @@ pub(super) fn value(report: &Quotable, key: &str) -> Result<Content, Problem> {
 }
 
 fn keyed<'r>(report: &'r Quotable, name: &str) -> Result<KeyedTable<'r>, Problem> {
+    let table = match name {
+        SET_UP => &report.configurations.set_up,
+        _ => table(&report.document, name)?,
+    };
     Ok(KeyedTable::new(
         report.name.as_deref(),
-        table(&report.document, name)?,
+        table,
         report.is_built_in_suite,
         &report.configurations,
     ))

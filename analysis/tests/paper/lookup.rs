@@ -12,12 +12,12 @@ use telegraft_analysis::report::{Arguments, draft};
 use telegraft_analysis::write_up::write_up;
 use telegraft_test_support::has_program;
 
-use super::experiments::{delays, sizes};
+use super::experiments::{delays, set_size, sizes};
 use super::revising::{Project, clients, crash, set_clients};
 use crate::fixtures::{Variant, steady_sweep};
 use crate::query::{query, table};
 
-const VALUES: &str = "\\input{generated/values}";
+pub(super) const VALUES: &str = "\\input{generated/values}";
 
 fn seeded(cases: u32) -> ProptestConfig {
     ProptestConfig {
@@ -52,6 +52,11 @@ fn groups(text: &str) -> Vec<&str> {
     found
 }
 
+fn is_one_number(cell: &str) -> bool {
+    let digits = cell.trim_suffix("\\TelegraftMark").strip_prefix("\\num{");
+    digits.is_some_and(|digits| digits.trim_suffix('}').parse::<f64>().is_ok())
+}
+
 /// Returns each key in `values` whose field in CSV is a number. The rows have the order of that file.
 fn numeric_keys(values: &str, report: &Path) -> Vec<Quoted> {
     let mut all = Vec::new();
@@ -60,6 +65,9 @@ fn numeric_keys(values: &str, report: &Path) -> Vec<Quoted> {
         let [name, table, columns] = groups(lines.next().unwrap())[..] else {
             panic!("{block}");
         };
+        if table == "set-up" {
+            continue;
+        }
         let own = report.join(format!("tables/{table}--{name}.csv"));
         let plain = report.join(format!("tables/{table}.csv"));
         let mut csv = csv::Reader::from_path(if own.exists() { own } else { plain }).unwrap();
@@ -72,7 +80,7 @@ fn numeric_keys(values: &str, report: &Path) -> Vec<Quoted> {
             let cells: Vec<_> = zip(groups(columns), groups(parts[2])).collect();
             for (column, field) in zip(&header, &record.unwrap()) {
                 let cell = cells.iter().find(|(key, _)| *key == column);
-                if cell.is_some_and(|(_, cell)| cell.starts_with("\\num"))
+                if cell.is_some_and(|(_, cell)| is_one_number(cell))
                     && let Ok(in_csv) = field.parse()
                 {
                     all.extend(rows.iter().map(|(name, row)| Quoted {
@@ -108,9 +116,9 @@ impl Project {
     }
 
     /// Returns the numbers and marks that pdfLaTeX gives for each text.
-    fn typeset_all(&self, texts: &[String]) -> Vec<String> {
+    pub(super) fn typeset_all(&self, inputs: &str, texts: &[String]) -> Vec<String> {
         let preamble = format!(
-            "{VALUES}\\AtBeginDocument{{\\def\\num#1{{\\gdef\\seen{{#1}}}}\\def\\TelegraftMark{{\\xdef\\seen{{\\seen+}}}}}}"
+            "{inputs}\\AtBeginDocument{{\\def\\num#1{{\\gdef\\seen{{#1}}}}\\def\\TelegraftMark{{\\xdef\\seen{{\\seen+}}}}}}"
         );
         let mut body = String::new();
         for text in texts {
@@ -154,7 +162,7 @@ fn each_key_gives_one_value_in_latex_in_a_write_up_and_in_csv() {
             )
         }).unzip();
         let written = project.quote_all(&line, &markers).unwrap();
-        let typeset = project.typeset_all(&commands);
+        let typeset = project.typeset_all(VALUES, &commands);
         prop_assert_eq!(typeset.len(), sample.len());
         for (one, (written, typeset)) in zip(sample, zip(written, typeset)) {
             prop_assert_eq!(&written.replace(',', "").replace('−', "-"), &typeset, "{}", one.key);
@@ -184,7 +192,7 @@ fn a_key_works_in_ascii_and_anywhere_in_a_text_and_a_wrong_one_is_an_error() {
         format!("\\footnote{{{ratio}}}"),
         format!("\\begin{{table}}\\caption{{{ratio}}}\\end{{table}}"),
     ];
-    assert_eq!(project.typeset_all(&texts), ["0.333"; 5]);
+    assert_eq!(project.typeset_all(VALUES, &texts), ["0.333"; 5]);
     let key = "effects/replicas/1 -> 3/throughput/ratio".to_owned();
     assert_eq!(project.quote_all(line, &[key]).unwrap(), ["0.333"]);
 
@@ -207,6 +215,104 @@ fn a_key_works_in_ascii_and_anywhere_in_a_text_and_a_wrong_one_is_an_error() {
         "{log}"
     );
     assert_eq!(log.matches("! Telegraft").count(), wrong.len(), "{log}");
+}
+
+#[test]
+fn the_set_up_has_a_key_for_each_setting_that_is_constant() {
+    if !has_program("pdflatex") {
+        return;
+    }
+    let project = Project::new();
+    let variants = [8, 2_048].map(|clients| -> Variant {
+        Box::new(move |row| {
+            set_clients(row, clients);
+            row.suite = "mine".to_owned();
+            row.message_bytes = 4_096;
+            row.duration_s = 1.25;
+            row.warmup_s = 0.75;
+        })
+    });
+    steady_sweep(&project.root().join("clients"), 4, &variants);
+    sizes(project.root(), "sizes");
+    let line = "a=clients b=sizes";
+    project.generate(line);
+    let known = [
+        ("a", "message_bytes", "4096"),
+        ("a", "write-heavy/message_bytes", "4096"),
+        ("a", "replicas", "3"),
+        ("a", "trials", "4"),
+        ("a", "duration_s", "1.25"),
+        ("a", "warmup_s", "0.75"),
+        ("b", "clients", "64"),
+    ];
+    let expected = known.map(|(_, _, value)| value);
+    let commands = known.map(|(name, key, _)| format!("\\TelegraftValue[{name}]{{set-up/{key}}}"));
+    assert_eq!(project.typeset_all(VALUES, &commands), expected);
+    let markers = known.map(|(name, key, _)| format!("set-up/{key} from experiment {name}"));
+    let written = project.quote_all(line, &markers).unwrap();
+    assert_eq!(written.join(" ").replace(',', ""), expected.join(" "));
+
+    for (name, key) in [("a", "clients"), ("b", "replicas"), ("", "trials")] {
+        let command = format!("\\TelegraftValue[{name}]{{set-up/{key}}}");
+        let (is_compiled, log) = project.compile_text(VALUES, &command);
+        assert!(!is_compiled && log.contains("several"), "{log}");
+    }
+    for marker in ["set-up/clients from experiment a", "set-up/trials"] {
+        let error = project.quote_all(line, &[marker.to_owned()]).unwrap_err();
+        assert!(error.contains("values"), "{error}");
+    }
+}
+
+#[test]
+fn changes_and_intervals_follow_the_decimal_comma_and_look_the_same_in_math() {
+    if !has_program("pdflatex") {
+        return;
+    }
+    let project = Project::new();
+    let variants = [(1, 1_000), (3, 955)].map(|(replicas, ok)| -> Variant {
+        Box::new(move |row| {
+            set_size(row, replicas);
+            row.suite = "mine".to_owned();
+            row.ok = ok;
+        })
+    });
+    steady_sweep(&project.root().join("sizes"), 3, &variants);
+    project.generate("sizes");
+    let change = "\\OneReplicaWriteHeavyReplicasThreeInsteadOfOneThroughputChange";
+    let cases = [
+        (change.to_owned(), "$-4{,}5$"),
+        (format!("{change}Interval"), "$-4{,}5$ to $-4{,}5$"),
+        (
+            change.replace("Change", "RatioInterval"),
+            "$0{,}955$--$0{,}955$",
+        ),
+        (
+            "\\TelegraftValue{replica-costs/write-heavy/replicas_3}".to_owned(),
+            "$-4{,}5$\\,\\% ($-4{,}5$ to $-4{,}5$)",
+        ),
+    ];
+    // TeX lists the glyphs of each box, with their fonts. The digits may differ.
+    let preamble = format!(
+        "{VALUES}\\sisetup{{output-decimal-marker={{,}}}}\\showboxdepth=9\\showboxbreadth=99"
+    );
+    for (command, expected) in cases {
+        let texts = [expected.to_owned(), format!("${command}$"), command];
+        let boxes = texts.map(|text| format!("\\setbox0\\hbox{{{text}}}\\showbox0 "));
+        let (_, log) = project.compile_text(&preamble, &boxes.concat());
+        let glyphs = |listing: &str| -> Vec<String> {
+            let lines = listing.lines().take_while(|line| !line.starts_with("! OK"));
+            let glyphs = lines.filter(|line| line.contains("/m/"));
+            glyphs
+                .map(|line| {
+                    line.trim_start_matches('.')
+                        .replace(|c: char| c.is_ascii_digit(), "0")
+                })
+                .collect()
+        };
+        let listings: Vec<_> = log.split("> \\box0=").skip(1).map(glyphs).collect();
+        assert!(!listings[0].is_empty(), "{log}");
+        assert_eq!(listings[1..], [listings[0].clone(), listings[0].clone()]);
+    }
 }
 
 #[test]

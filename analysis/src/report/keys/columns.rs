@@ -1,7 +1,7 @@
 //! The columns that a key can name. They are those of the table's CSV file, except that a confidence
 //! interval is one column.
 
-use super::marks;
+use super::{SET_UP, marks};
 use crate::report::document::{Cell, Table};
 
 /// A column of a table, or a further value of its cells that CSV has in a column of its own.
@@ -21,6 +21,8 @@ pub(crate) enum Quote {
     },
     /// Readers see another number than CSV has. The column with this key has theirs.
     Elsewhere(String),
+    /// The set-up has several values of this setting, or none.
+    NotConstant,
 }
 
 impl KeyedColumn {
@@ -50,6 +52,7 @@ impl KeyedColumn {
                 let extra = extras.find(|(key, _)| *key == self.key);
                 extra.map_or(Cell::Unknown, |(_, value)| value)
             }
+            Cell::Unknown if table.name == SET_UP => return Quote::NotConstant,
             Cell::Phrase {
                 shown_extra: Some(ending),
                 ..

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::normalized;
+use super::{normalized, set_up};
 use crate::groups::group::Group;
 use crate::groups::id;
 use crate::groups::key::Key;
@@ -15,6 +15,8 @@ pub(crate) struct Configurations {
     all: Vec<Configuration>,
     /// Their labels, and their cells as a key has them.
     words: HashSet<String>,
+    /// The settings that they have in common.
+    pub(crate) set_up: Table,
 }
 
 #[derive(Debug)]
@@ -54,7 +56,11 @@ impl Configurations {
         let cells = all.iter().flat_map(|one| &one.cells);
         let mut words: HashSet<String> = cells.map(|(_, cell)| normalized(&cell.shown())).collect();
         words.extend(all.iter().flat_map(|one| one.labels.iter().cloned()));
-        Configurations { all, words }
+        Configurations {
+            all,
+            words,
+            set_up: set_up::table(context),
+        }
     }
 
     pub(crate) fn has_word(&self, word: &str) -> bool {

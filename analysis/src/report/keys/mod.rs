@@ -8,16 +8,19 @@
 //! | `rows.rs` | the rows of one table that a key fits, and the keys of a row |
 //! | `columns.rs` | the columns that a key can name, and their cells |
 //! | `configurations.rs` | the settings with which a row ran |
+//! | `set_up.rs` | the table of an experiment's constant settings, which only keys read |
 //! | `marks.rs` | why a quoted cell has a mark |
 
 mod columns;
 mod configurations;
 mod marks;
 mod rows;
+mod set_up;
 
 pub(crate) use columns::{KeyedColumn, Quote};
 pub(crate) use configurations::Configurations;
 pub(crate) use rows::{IN_ASCII, RowKeys, normalized};
+pub(crate) use set_up::SET_UP;
 
 use rows::parts;
 

@@ -53,7 +53,11 @@ impl RowKeys {
     /// Returns the indexes of the rows that fit `wanted` by the strictest rule that any row meets.
     pub(crate) fn find(&self, wanted: &str) -> Vec<usize> {
         let wanted = &normalized(wanted);
-        let mut found = self.matching(wanted, begins_with);
+        // A cell may contain `/`, so one row's whole key can be the beginning of another's.
+        let mut found = self.matching(wanted, str::eq);
+        if found.is_empty() {
+            found = self.matching(wanted, begins_with);
+        }
         if found.is_empty() {
             found = self.matching(wanted, matches_with_extra_settings);
         }
@@ -157,6 +161,11 @@ fn without_checksums(key: &str) -> String {
 
 /// Returns `key` as it can be typed.
 pub(crate) fn normalized(key: &str) -> String {
+    // TeX drops the spaces around each part of a key.
+    if key.contains(" /") || key.contains("/ ") {
+        let parts: Vec<String> = key.split('/').map(normalized).collect();
+        return parts.join("/");
+    }
     if key.is_ascii() {
         return key.trim().to_owned();
     }

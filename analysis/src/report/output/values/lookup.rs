@@ -10,10 +10,10 @@ use rayon::prelude::*;
 
 use crate::lists::{distinct, grouped_by};
 use crate::prose::text_if;
+use crate::report::document::text::one_line;
 use crate::report::document::{Document, Table};
-use crate::report::keys::{
-    self, Configurations, IN_ASCII, KeyedColumn, KeyedTable, Quote, RowKeys,
-};
+use crate::report::keys::{self, Configurations, IN_ASCII, KeyedColumn, KeyedTable, Quote};
+use crate::report::output::latex_cell;
 
 const COMMANDS: &str = include_str!("lookup.tex");
 
@@ -27,39 +27,57 @@ pub(crate) struct KeyedReport<'a> {
     pub(crate) configurations: &'a Configurations,
 }
 
-/// Returns the part of `values.tex` that defines `\TelegraftValue`.
-pub(super) fn definitions(reports: &[KeyedReport<'_>]) -> String {
-    let mut tables = Vec::new();
-    for report in reports {
-        let own = report.document.tables().into_iter();
-        tables.extend(
-            own.filter(|table| is_covered(table))
-                .map(|table| (report, table.without_identities())),
-        );
-    }
-    // The order of the directories must not change the file.
-    tables.sort_by_cached_key(|(report, table)| (table.name.clone(), report.id));
-    let by_name = grouped_by(tables, |(_, table)| table.name.clone());
-    let cells = by_name.par_iter().map(|same_name| {
-        let keyed = same_name.iter().map(|(report, table)| {
+/// The LaTeX that defines `\TelegraftValue` and its keys.
+pub(super) struct Lookup {
+    pub(super) text: String,
+    /// The total length of the names under which TeX stores the keys.
+    pub(super) name_bytes: usize,
+}
+
+impl Lookup {
+    pub(super) fn of_reports(reports: &[KeyedReport<'_>]) -> Lookup {
+        let mut tables = Vec::new();
+        for report in reports {
+            let mut own = report.document.tables();
+            own.retain(|table| is_covered(table));
+            own.push(&report.configurations.set_up);
+            tables.extend(own.iter().map(|table| (report, table.without_identities())));
+        }
+        // The order of the directories must not change the file.
+        tables.sort_by_cached_key(|(report, table)| (table.name.clone(), report.id));
+        let keyed = tables.par_iter().map(|(report, table)| {
             let name = Some(report.id);
             KeyedTable::new(name, table, report.is_built_in_suite, report.configurations)
         });
         let keyed: Vec<KeyedTable<'_>> = keyed.collect();
-        // Many experiments have the same keys, and each is looked up only once.
-        let mut known: HashMap<String, bool> = HashMap::new();
-        let mut needs_name = |key: &String| {
-            let fits_several = || keyed.len() > 1 && keys::fits(&keyed, key).nth(1).is_some();
-            *known.entry(key.clone()).or_insert_with(fits_several)
+        Lookup::new(&grouped_by(keyed, |one| one.table.name.clone()))
+    }
+
+    /// Each item of `by_name` has the experiments' tables of one name.
+    pub(super) fn new(by_name: &[Vec<KeyedTable<'_>>]) -> Lookup {
+        let tables = by_name.par_iter().flat_map_iter(|same_name| {
+            // Many experiments have the same keys, and each is looked up only once.
+            let mut known: HashMap<String, bool> = HashMap::new();
+            let mut needs_name = move |key: &String| {
+                let fits_several =
+                    || same_name.len() > 1 && keys::fits(same_name, key).nth(1).is_some();
+                *known.entry(key.clone()).or_insert_with(fits_several)
+            };
+            same_name.iter().map(move |one| table(one, &mut needs_name))
+        });
+        let tables: Vec<Lookup> = tables.collect();
+        let replacement = |(sign, ascii): (char, &str)| {
+            format!("  \\str_replace_all:Nnn \\l__telegraft_key_str {{ {sign} }} {{ {ascii} }}\n")
         };
-        let tables = keyed.iter().map(|one| table(one, &mut needs_name));
-        tables.collect::<String>()
-    });
-    let replacement = |(sign, ascii): (char, &str)| {
-        format!("  \\str_replace_all:Nnn \\l__telegraft_key_str {{ {sign} }} {{ {ascii} }}\n")
-    };
-    COMMANDS.replace("REPLACEMENTS", &IN_ASCII.map(replacement).concat())
-        + &cells.collect::<String>()
+        let mut text = COMMANDS.replace("REPLACEMENTS", &IN_ASCII.map(replacement).concat());
+        let names = braced(by_name.iter().map(|same| same[0].table.name.clone()));
+        let _ = writeln!(text, "\\TelegraftReserve{{{names}}}");
+        text.extend(tables.iter().map(|table| table.text.as_str()));
+        Lookup {
+            text,
+            name_bytes: tables.iter().map(|table| table.name_bytes).sum(),
+        }
+    }
 }
 
 /// A table with a row for each run would make the file large, and its rows change with each measurement.
@@ -71,15 +89,22 @@ fn is_covered(table: &Table) -> bool {
 }
 
 /// Defines the cells of a table. `needs_name` says whether a key fits another experiment too.
-fn table(keyed: &KeyedTable<'_>, mut needs_name: impl FnMut(&String) -> bool) -> String {
+fn table(keyed: &KeyedTable<'_>, mut needs_name: impl FnMut(&String) -> bool) -> Lookup {
+    let experiment = keyed.experiment.unwrap_or_default();
+    let name = &keyed.table.name;
     let columns: Vec<(String, &KeyedColumn)> = (keyed.columns.iter())
-        .filter_map(|column| Some((typed(&column.key)?, column)))
+        .filter_map(|column| Some((typed_column(column)?, column)))
         .collect();
+    let column_keys: Vec<String> = columns.iter().map(|(key, _)| key.clone()).collect();
+    // `lookup.tex` stores each key under such a name.
+    let stored_bytes = |kind: &str, experiment: &str, keys: &[String]| {
+        let beginning = format!("telegraft {kind}/{experiment}/{name}/").len();
+        keys.iter().map(|key| beginning + key.len()).sum::<usize>()
+    };
+    let mut name_bytes = stored_bytes("column", experiment, &column_keys);
     let mut text = format!(
-        "\n\\TelegraftTable{{{}}}{{{}}}{{{}}}\n",
-        keyed.experiment.unwrap_or_default(),
-        keyed.table.name,
-        braced(columns.iter().map(|(key, _)| key.clone()))
+        "\n\\TelegraftTable{{{experiment}}}{{{name}}}{{{}}}\n",
+        braced(column_keys)
     );
     for row in 0..keyed.table.rows.len() {
         let (with_name, without_name): (Vec<String>, Vec<String>) = keyed
@@ -87,6 +112,9 @@ fn table(keyed: &KeyedTable<'_>, mut needs_name: impl FnMut(&String) -> bool) ->
             .spellings(row)
             .into_iter()
             .partition(&mut needs_name);
+        name_bytes += stored_bytes("row", "", &without_name)
+            + stored_bytes("row", experiment, &without_name)
+            + stored_bytes("row", experiment, &with_name);
         let [without_name, with_name] =
             [without_name, with_name].map(|keys| braced(keys.iter().filter_map(|key| typed(key))));
         let quotes = columns
@@ -98,20 +126,22 @@ fn table(keyed: &KeyedTable<'_>, mut needs_name: impl FnMut(&String) -> bool) ->
             "\\TelegraftRow{{{without_name}}}{{{with_name}}}{{{cells}}}"
         );
     }
-    text
+    Lookup { text, name_bytes }
 }
 
 fn latex(quote: Quote) -> String {
     match quote {
         Quote::Value { cell, reasons } => {
-            cell.latex() + &text_if(!reasons.is_empty(), "\\TelegraftMark")
+            latex_cell::latex(&cell) + &text_if(!reasons.is_empty(), "\\TelegraftMark")
         }
         Quote::Elsewhere(column) => format!("\\TelegraftElsewhere{{{column}}}"),
+        Quote::NotConstant => "\\TelegraftNotConstant".to_owned(),
     }
 }
 
-fn braced(items: impl Iterator<Item = String>) -> String {
+fn braced(items: impl IntoIterator<Item = String>) -> String {
     items
+        .into_iter()
         .flat_map(|item| ["{".to_owned(), item, "}".to_owned()])
         .collect()
 }
@@ -119,9 +149,8 @@ fn braced(items: impl Iterator<Item = String>) -> String {
 /// Returns a part of a key as an author types it; `None` if TeX would read other characters.
 fn typed(key: &str) -> Option<String> {
     let is_changed = key.contains(|c: char| c == '\\' || c.is_control())
-        || ["^^", "  ", " /", "/ "]
-            .iter()
-            .any(|text| key.contains(text));
+        || key.contains("^^")
+        || key.contains("  ");
     let escaped = key.chars().map(|c| match c {
         '%' | '#' | '{' | '}' => format!("\\{c}"),
         _ => c.to_string(),
@@ -129,23 +158,45 @@ fn typed(key: &str) -> Option<String> {
     (!is_changed).then(|| escaped.collect())
 }
 
+/// TeX takes the last `/` of a key for the beginning of its column, and replaces signs such as `×`.
+fn typed_column(column: &KeyedColumn) -> Option<String> {
+    typed(&column.key).filter(|key| !key.contains('/') && *key == keys::normalized(key))
+}
+
+fn typed_row(keyed: &KeyedTable<'_>, row: usize) -> Option<String> {
+    typed(&keys::normalized(keyed.rows.shortest(row)?))
+}
+
+/// Returns the names of the rows and columns that an author cannot quote.
+pub(super) fn without_keys(keyed: &KeyedTable<'_>) -> Vec<String> {
+    let rows = (0..keyed.table.rows.len()).filter(|row| typed_row(keyed, *row).is_none());
+    let columns = (keyed.columns.iter()).filter(|column| typed_column(column).is_none());
+    let rows = rows.map(|row| one_line(&keyed.rows.keys[row]));
+    rows.chain(columns.map(|column| column.key.clone()))
+        .collect()
+}
+
 /// Returns LaTeX comments with the keys of a table of the `experiment`.
 pub(crate) fn key_comments(experiment: &str, table: &Table, is_built_in_suite: bool) -> String {
     if !is_covered(table) {
         return String::new();
     }
-    let keys = RowKeys::new(table, is_built_in_suite);
-    let columns = KeyedColumn::all(table);
-    let columns = columns.iter().filter_map(|column| typed(&column.key));
-    let rows =
-        (0..table.rows.len()).filter_map(|row| typed(&keys::normalized(keys.shortest(row)?)));
-    let rows = distinct(rows)
-        .into_iter()
-        .map(|row| format!("% ROW: {row}\n"));
+    let configurations = Configurations::default();
+    let keyed = KeyedTable::new(None, table, is_built_in_suite, &configurations);
+    let name = &table.name;
+    let beginning = format!("With values.tex, \\TelegraftValue[{experiment}]{{{name}");
+    list_keys(&beginning, &keyed)
+}
+
+/// Returns LaTeX comments with the rows and columns of a table. `beginning` ends with a key's TABLE.
+pub(super) fn list_keys(beginning: &str, keyed: &KeyedTable<'_>) -> String {
+    let columns: Vec<String> = keyed.columns.iter().filter_map(typed_column).collect();
+    let mut rows = distinct((0..keyed.table.rows.len()).filter_map(|row| typed_row(keyed, row)));
+    rows.retain(|row| !row.is_empty());
+    let row = text_if(!rows.is_empty(), "/ROW");
+    let rows: String = rows.iter().map(|row| format!("% ROW: {row}\n")).collect();
     format!(
-        "% With values.tex, \\TelegraftValue[{experiment}]{{{}/ROW/COLUMN}} gives a cell.\n% COLUMN: {}\n{}",
-        table.name,
-        columns.collect::<Vec<_>>().join(", "),
-        rows.collect::<String>()
+        "% {beginning}{row}/COLUMN}} gives a cell.\n% COLUMN: {}\n{rows}",
+        columns.join(", ")
     )
 }

@@ -10,7 +10,8 @@
 //! | `scope.rs` | the values that each macro fits |
 //! | `spelling.rs` | words and numbers as letters |
 //! | `lookup.rs`, `lookup.tex` | the cells of all tables, for `\TelegraftValue` |
-//! | `preamble.tex` | the commands for the mark and for the errors |
+//! | `own_table.rs` | the same for one table of `telegraft table` |
+//! | `preamble.tex` | the commands for the errors |
 
 mod lookup;
 mod names;
@@ -21,8 +22,8 @@ mod spelling;
 use std::collections::HashSet;
 use std::fmt::Write as _;
 
-pub(crate) use lookup::KeyedReport;
-pub(crate) use lookup::key_comments;
+use lookup::Lookup;
+pub(crate) use lookup::{KeyedReport, key_comments};
 use names::Varying;
 use quantities::Block;
 use scope::{Scope, ValueId};
@@ -33,6 +34,7 @@ use crate::prose::text_if;
 use crate::report::context::Context;
 use crate::report::document::Cell;
 use crate::report::document::text::one_line;
+use crate::report::output::latex_cell::latex;
 use crate::report::sections::finding::Finding;
 
 const PREAMBLE: &str = include_str!("preamble.tex");
@@ -131,7 +133,7 @@ pub(crate) fn file(
             &writer.definitions,
             &errors,
             &writer.errors,
-            &lookup::definitions(reports),
+            &Lookup::of_reports(reports).text,
         ]
         .concat(),
     )
@@ -190,9 +192,9 @@ impl Writer {
 
 fn definition(name: &str, value: &quantities::Value) -> String {
     let number = match &value.cell {
-        cell @ (Cell::Number(_) | Cell::Sparse(_) | Cell::Interval(..)) => cell.latex(),
-        // A text such as `+2,697` or `>timeout` must look the same in math mode.
-        text => format!("\\mbox{{{}}}", text.latex()),
+        cell @ (Cell::Number(_) | Cell::Sparse(_)) => latex(cell),
+        // The dash of an interval, or a text such as `>timeout`, must look the same in math mode.
+        text => format!("\\mbox{{{}}}", latex(text)),
     };
     match &value.reasons[..] {
         [] => format!("\\newcommand{{\\{name}}}{{{number}}}\n"),

@@ -341,8 +341,9 @@ impl Ratio {
         let interval = ratio.and_then(|ratio| ratio.interval);
         let ends = interval.map(|ends| [ends.low, ends.high].map(|end| percent(end, decimals)));
         let interval = ends.map(|ends| ends.join(" to "));
-        [("Change", change), ("ChangeInterval", interval)]
-            .map(|(ending, text)| self.value(ending, text.map_or(Cell::Unknown, Cell::Text)))
+        [("Change", change), ("ChangeInterval", interval)].map(|(ending, text)| {
+            self.value(ending, text.map_or(Cell::Unknown, Cell::with_numbers))
+        })
     }
 
     fn operands(&self) -> [Value; 2] {
