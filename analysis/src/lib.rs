@@ -92,6 +92,18 @@ pub enum AnalysisError {
         /// Their number.
         count: usize,
     },
+    /// The author's text in a paper is about another main system than the results.
+    #[error(
+        "the paper was not changed, because with {system} as its main system the PDF would lose your \
+         text in {passages}: give the former results, write this paper into another directory, or \
+         move that text out of its \\ifdefined"
+    )]
+    HidesPassages {
+        /// The main system of the results.
+        system: String,
+        /// Each passage with its file and line.
+        passages: String,
+    },
     /// The file has no histogram in the HdrHistogram log format.
     #[error("{}: it has no histogram{reason}", path.display())]
     NoHistogram {

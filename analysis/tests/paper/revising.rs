@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use proptest::prelude::*;
 use proptest::sample::subsequence;
+use telegraft_analysis::AnalysisError;
 use telegraft_analysis::report::{Arguments, Paper, write_paper};
 use telegraft_formats::results::RunRow;
 
@@ -42,9 +43,13 @@ impl Project {
 
     /// Runs the command with these arguments, whose directories are below the root.
     pub(super) fn generate(&self, line: &str) -> (Files, Paper) {
-        let words: Vec<PathBuf> = line.split(' ').map(|word| self.argument(word)).collect();
-        let paper = write_paper(&Arguments::parse(&words).unwrap(), &[], &self.out()).unwrap();
+        let paper = self.try_generate(line).unwrap();
         (generated(&self.out()), paper)
+    }
+
+    pub(super) fn try_generate(&self, line: &str) -> Result<Paper, AnalysisError> {
+        let words: Vec<PathBuf> = line.split(' ').map(|word| self.argument(word)).collect();
+        write_paper(&Arguments::parse(&words).unwrap(), &[], &self.out())
     }
 
     pub(super) fn argument(&self, word: &str) -> PathBuf {

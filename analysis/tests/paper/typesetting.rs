@@ -14,7 +14,7 @@ const PACKAGES: &str = "\\usepackage{array,booktabs,graphicx,rotating,siunitx}";
 
 impl Project {
     /// Runs pdfLaTeX on a file beside `main.tex`. Returns whether that succeeded, and the log.
-    fn compile(&self, name: &str) -> (bool, String) {
+    pub(super) fn compile(&self, name: &str) -> (bool, String) {
         let status = Command::new("pdflatex")
             .args(["-no-shell-escape", "-interaction=batchmode", "-draftmode"])
             .arg(name)
@@ -34,8 +34,16 @@ impl Project {
         self.compile("text")
     }
 
-    fn read(&self, file: &str) -> String {
+    pub(super) fn read(&self, file: &str) -> String {
         String::from_utf8_lossy_owned(fs::read(self.out().join(file)).unwrap())
+    }
+
+    /// Makes the paper a subdirectory of a thesis.
+    pub(super) fn move_to_subdirectory(&self, name: &str) {
+        let moved = self.root().join(name);
+        fs::rename(self.out(), &moved).unwrap();
+        fs::create_dir(self.out()).unwrap();
+        fs::rename(moved, self.out().join(name)).unwrap();
     }
 }
 
@@ -108,11 +116,7 @@ fn a_thesis_has_the_experiments_as_sections_and_refers_only_to_the_floats_that_i
     project.write("experiment-delays.tex", &copy.join("\n"));
     project.write("discussion-sizes.tex", "\\input{own}");
     project.write("own.tex", "\\typeout{>discussion}");
-    // The paper becomes a subdirectory of the thesis.
-    let moved = project.root().join("evaluation");
-    fs::rename(project.out(), &moved).unwrap();
-    fs::create_dir(project.out()).unwrap();
-    fs::rename(moved, project.out().join("evaluation")).unwrap();
+    project.move_to_subdirectory("evaluation");
     let thesis = format!(
         "\\documentclass{{report}}{PACKAGES}\\newcommand{{\\TelegraftDirectory}}{{evaluation/}}\
          \\newcommand{{\\ExperimentHeading}}{{\\section}}\\input{{evaluation/generated/values}}\

@@ -9,6 +9,8 @@ use super::Results;
 use super::author::{AuthorFiles, Manuscript, Role};
 use super::experiments::subsection::Experiment;
 use super::latex::GENERATED;
+use super::passages::Kept;
+use super::questions::PaperSection;
 use crate::input::arguments::Arguments;
 use crate::input::data::Data;
 use crate::lists::{distinct, present};
@@ -156,20 +158,67 @@ fn hidden_configurations(questions: &PartReport<'_>) -> Option<String> {
     ))
 }
 
-/// Names the discussions that are missing, and the author's files that no experiment uses.
-pub(super) fn on_author_files(author: &AuthorFiles, names: &[&Name]) -> Vec<String> {
+/// Names each section that only the author's text keeps in the paper, and the text that it cannot show.
+pub(super) fn on_passages(
+    kept: &Kept,
+    sections: &[PaperSection],
+    experiments: &[Experiment<'_>],
+) -> Vec<String> {
     let mut notes = Vec::new();
-    let generated = names
-        .iter()
-        .filter(|name| !author.has(Role::Subsection, &name.id));
+    for passage in &kept.passages {
+        let section = sections
+            .iter()
+            .find(|one| one.is_shown_by(&passage.overruled));
+        let state = match section.filter(|section| section.is_kept) {
+            Some(section) => match &section.referred(experiments)[..] {
+                [] => "The current results have no measurements for it. ".to_owned(),
+                referred => {
+                    let names = listed(referred.iter().map(|one| &one.name.id), "and");
+                    format!("It now refers to the results of {names}. ")
+                }
+            },
+            None => String::new(),
+        };
+        notes.push(format!(
+            "Your text keeps {} in the paper. {state}Check that the text and its \\refs still fit.",
+            passage.place
+        ));
+    }
+    if !kept.unshown.is_empty() {
+        notes.push(format!(
+            "The PDF lacks your text in {}, because that part is for another main system.",
+            listed(kept.unshown.iter().map(|passage| &passage.place), "and")
+        ));
+    }
+    notes
+}
+
+/// Says where the section of an exam that answers the questions appears.
+pub(super) fn on_named_exam(name: &Name) -> String {
+    format!(
+        "main.tex shows {} in its questions. Only a document without these, such as your thesis, has its section and {}.",
+        name.id,
+        listed(name.discussions(), "and")
+    )
+}
+
+/// Names the discussions that the subsections of `main.tex` lack.
+pub(super) fn on_discussions(
+    author: &AuthorFiles,
+    experiments: &[Experiment<'_>],
+) -> Option<String> {
+    let names = experiments.iter().map(|experiment| experiment.name);
+    let generated = names.filter(|name| !author.has(Role::Subsection, &name.id));
     let wanted = generated.flat_map(|name| &name.discussed);
     let missing = wanted.filter(|id| !author.has(Role::Discussion, id));
     let missing = listed(missing.map(|id| Role::Discussion.file(id)), "and");
-    if !missing.is_empty() {
-        notes.push(format!(
-            "Discuss each experiment in a file beside main.tex: {missing}."
-        ));
-    }
+    (!missing.is_empty())
+        .then(|| format!("Discuss each experiment in a file beside main.tex: {missing}."))
+}
+
+/// Names the author's files that no experiment uses.
+pub(super) fn on_author_files(author: &AuthorFiles, names: &[&Name]) -> Vec<String> {
+    let mut notes = Vec::new();
     let mut unclaimed = Vec::new();
     for (role, id) in &author.files {
         let file = role.file(id);

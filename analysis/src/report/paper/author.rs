@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::conditionals::without_comment;
 use super::generated::{entries, is_foreign};
 use super::latex::GENERATED;
 use crate::report::outline::names::{Name, Written, macro_prefix};
@@ -95,6 +96,8 @@ pub(super) struct Manuscript<'a> {
     inputs: Vec<String>,
     /// The discussions that any command names. They are read last.
     discussions: Vec<String>,
+    /// The name and the text of each file of the author that the paper inputs.
+    pub(super) files: Vec<(String, String)>,
 }
 
 impl<'a> Manuscript<'a> {
@@ -105,6 +108,7 @@ impl<'a> Manuscript<'a> {
             directory,
             inputs: Vec::new(),
             discussions: Vec::new(),
+            files: Vec::new(),
         };
         for name in names {
             if author.has(Role::Subsection, &name.id) {
@@ -135,11 +139,14 @@ impl<'a> Manuscript<'a> {
             return;
         }
         self.inputs.push(name.to_owned());
-        let path = self.directory.join(format!("{name}.tex"));
+        let file = format!("{name}.tex");
+        let path = self.directory.join(&file);
         if Path::new(name).starts_with(GENERATED) || !path.is_file() {
             return;
         }
-        self.add_text(&read_text(&path));
+        let text = read_text(&path);
+        self.add_text(&text);
+        self.files.push((file, text));
     }
 
     fn add_text(&mut self, text: &str) {
@@ -183,12 +190,6 @@ impl<'a> Manuscript<'a> {
 
 fn read_text(path: &Path) -> String {
     String::from_utf8_lossy_owned(fs::read(path).unwrap_or_default())
-}
-
-fn without_comment(line: &str) -> &str {
-    let mut signs = line.match_indices('%');
-    let comment = signs.find(|(at, _)| !line[..*at].ends_with('\\'));
-    comment.map_or(line, |(at, _)| &line[..at])
 }
 
 /// Returns the arguments of a command, each up to its first macro.

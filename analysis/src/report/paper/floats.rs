@@ -271,7 +271,7 @@ pub(super) fn figure_float(name: &str, path: &str, figure: &Figure) -> String {
     let is_stress = figure.name.starts_with("stress-");
     let width = if is_stress { 0.72 } else { 0.62 };
     format!(
-        "\\begin{{figure}}[htbp]\n\\centering\n\
+        "\\begin{{figure}}[htbp]\n\\centering\\ifdefined\\TelegraftPaths\\TelegraftPaths\\fi\n\
          \\includegraphics[width={width}\\linewidth,height=0.58\\textheight,keepaspectratio]{{{path}.pdf}}\n\
          \\caption{{{}. {}}}\n\\label{{fig:{name}}}\n\\end{{figure}}\n",
         escape::escape(&figure.title),

@@ -3,34 +3,50 @@
 //! ⚠ Authors keep their `main.tex`, so each macro that the last release's template reads must stay.
 
 use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
 
 use telegraft_formats::settings::Setting;
 
 use super::conclusions;
+use super::conditionals::Switches;
 use super::experiments::subsection::Experiment;
 use super::questions::{PaperSection, is_on_actors, is_on_replicas};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::data::Data;
 use crate::input::system::Subject;
-use crate::prose::{capitalized, join_non_empty};
+use crate::prose::join_non_empty;
 use crate::report::context::Context;
 use crate::report::output::table::latex::escape::escape;
 use crate::report::sections::results::{actors, places};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::site;
 
+/// The switches for Telegraft, a user's program and any other system. A paper has one of them.
+pub(super) const MAIN_SYSTEMS: [&str; 3] = ["IsTelegraft", "IsOwnProgram", "IsOtherSystem"];
+
 fn define(name: &str, text: &str) -> String {
     format!("\\newcommand{{\\{name}}}{{{}}}\n", escape(text))
 }
 
-pub(super) fn switch(name: &str) -> String {
-    define(name, "")
+pub(super) fn define_switches(switches: &Switches) -> String {
+    switches.iter().map(|name| define(name, "")).collect()
 }
 
-fn switches<const N: usize>(conditions: [(&str, bool); N]) -> String {
+/// Returns the switches that a file defines. Returns `None` if it names no main system.
+pub(super) fn read_switches(file: &Path) -> Option<Switches> {
+    let text = fs::read_to_string(file).ok()?;
+    let lines = text.lines();
+    let names = lines.filter_map(|line| line.strip_circumfix("\\newcommand{\\", "}{}"));
+    let switches: Switches = names.map(str::to_owned).collect();
+    let has_system = MAIN_SYSTEMS.iter().any(|name| switches.contains(*name));
+    has_system.then_some(switches)
+}
+
+fn switches<const N: usize>(conditions: [(&str, bool); N]) -> Switches {
     let set = conditions.into_iter().filter(|(_, is_set)| *is_set);
-    set.map(|(name, _)| switch(name)).collect()
+    set.map(|(name, _)| name.to_owned()).collect()
 }
 
 /// Names the main system, whose results are `data`, and each version of Telegraft that measured them.
@@ -44,28 +60,31 @@ pub(super) fn subject(data: &Data) -> String {
         0 => "unknown".to_owned(),
         _ => join_non_empty(builds, "; "),
     };
-    let kind = match data.subject {
-        Subject::Telegraft => "IsTelegraft",
-        Subject::Program(_) => "IsOwnProgram",
-        Subject::Peer(_) => "IsOtherSystem",
-    };
-    define("TelegraftVersion", &version)
-        + &define("SubjectName", data.subject.name())
-        + &switch(kind)
+    define("TelegraftVersion", &version) + &define("SubjectName", data.subject.name())
+}
+
+/// Returns the switch for the kind of the main system.
+pub(super) fn main_system(subject: &Subject) -> String {
+    let [telegraft, program, peer] = MAIN_SYSTEMS.map(str::to_owned);
+    match subject {
+        Subject::Telegraft => telegraft,
+        Subject::Program(_) => program,
+        Subject::Peer(_) => peer,
+    }
 }
 
 /// Says which questions have an answer in their own section, and which have one anywhere.
-pub(super) fn sections(sections: &[PaperSection], experiments: &[Experiment<'_>]) -> String {
+pub(super) fn sections(sections: &[PaperSection], experiments: &[Experiment<'_>]) -> Switches {
     let mut macros = switches([("HasExperiments", !experiments.is_empty())]);
     for section in sections {
         let is_answered = !section.answer.is_empty();
         if let Some(name) = section.switch
             && (is_answered || !section.related(experiments).is_empty())
         {
-            macros += &switch(name);
+            macros.insert(name.to_owned());
         }
         if is_answered {
-            macros += &switch(&format!("Answers{}", capitalized(section.name)));
+            macros.insert(section.answer_switch());
         }
     }
     macros
@@ -73,7 +92,7 @@ pub(super) fn sections(sections: &[PaperSection], experiments: &[Experiment<'_>]
 
 /// Says which hypotheses the results bear on. `questions` has the results that the sections on the
 /// questions show.
-pub(super) fn hypotheses(questions: &Context<'_>, experiments: &[Experiment<'_>]) -> String {
+pub(super) fn hypotheses(questions: &Context<'_>, experiments: &[Experiment<'_>]) -> Switches {
     let mut parts: Vec<&Context<'_>> = experiments.iter().map(Experiment::context).collect();
     parts.push(questions);
     let has_verdicts = parts.iter().any(|part| !actors::verdicts(part).is_empty());

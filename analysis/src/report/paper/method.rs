@@ -25,8 +25,16 @@ use crate::report::wording::hosts::{self, describe_cpu};
 pub(super) fn threats(
     presented: &Context<'_>,
     questions: &PartReport<'_>,
+    exam: Option<&Experiment<'_>>,
     experiments: &[Experiment<'_>],
 ) -> String {
+    let heading = |experiment: &Experiment<'_>| {
+        let subject = experiment.subject(Form::Full, experiments);
+        (
+            format!("The results on {subject}"),
+            experiment.optional_reference(),
+        )
+    };
     let mut parts = Vec::new();
     if !questions.directories.is_empty() {
         let data = questions.context.data;
@@ -38,16 +46,16 @@ pub(super) fn threats(
             [_] => "The stress run",
             _ => "The stress runs",
         };
-        parts.push((title.to_owned(), String::new(), &questions.context));
+        // A thesis has the exam's section, and no questions.
+        let (title, section) = match exam {
+            Some(exam) => heading(exam),
+            None => (title.to_owned(), String::new()),
+        };
+        parts.push((title, section, &questions.context));
     }
     for experiment in experiments {
-        let subject = experiment.subject(Form::Full, experiments);
-        let section = format!(" (Section~{})", experiment.reference());
-        parts.push((
-            format!("The results on {subject}"),
-            section,
-            experiment.context(),
-        ));
+        let (title, section) = heading(experiment);
+        parts.push((title, section, experiment.context()));
     }
     let mut text = list(&threats::threats(presented));
     for (title, section, context) in &parts {

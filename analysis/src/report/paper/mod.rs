@@ -3,11 +3,13 @@
 //!
 //! `../outline/` divides the result directories. At most one experiment answers the paper's
 //! questions (`roles.rs`, `questions.rs`), and each other one gets a subsection of its own.
+//! `passages.rs` keeps the sections in which the author has written.
 
 mod abstract_text;
 mod advice;
 mod author;
 mod conclusions;
+mod conditionals;
 mod conditions;
 mod experiments;
 mod floats;
@@ -18,6 +20,7 @@ mod latex;
 mod macros;
 mod method;
 mod microbench;
+mod passages;
 mod questions;
 mod replicas;
 mod roles;
@@ -38,8 +41,9 @@ use telegraft_formats::results::Percentile;
 use crate::input::arguments::Arguments;
 use crate::input::data::Data;
 use crate::lists::present;
-use crate::prose::{capitalized, text_if};
+use crate::prose::{capitalized, listed, text_if};
 use crate::report::context::Context;
+use crate::report::document::Text;
 use crate::report::outline::names::Name;
 use crate::report::outline::{Entry, Outline, Part, PartReport};
 use crate::report::output::table::latex::escape::escape;
@@ -51,14 +55,20 @@ use crate::report::single_experiment::OwnReport;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::{AnalysisError, io_failure};
 use author::{AuthorFiles, Manuscript};
+use conditionals::Switches;
 use experiments::subsection::{self, Experiment};
 use floats::Labels;
 use generated::GeneratedFile;
 use latex::GENERATED;
+use passages::Kept;
 use questions::PaperSection;
 use roles::BeforeAndAfter;
 
 const MAIN: &str = include_str!("main.tex");
+
+/// Records that a document has an answer to a question. The `.aux` file tells its earlier pages.
+const MARK_ANSWER: &str = "\\gdef\\TelegraftAnswers{}\
+    \\immediate\\expandafter\\write\\csname @auxout\\endcsname{\\gdef\\string\\TelegraftAnswers{}}%\n";
 
 /// What was written.
 #[derive(Clone, Debug)]
@@ -80,8 +90,8 @@ pub struct Paper {
 /// of response times shows these `percentiles`, or if there are none, the defaults.
 ///
 /// # Errors
-/// If the results cannot be read, a file cannot be written, or a file below `generated/` is not
-/// from this function.
+/// If the results cannot be read, a file cannot be written, a file below `generated/` is not from
+/// this function, or the main system would hide text of the author.
 pub fn write_paper(
     arguments: &Arguments,
     percentiles: &[Percentile],
@@ -128,31 +138,39 @@ pub fn write_paper(
         verdict: &summary::verdict(&presented.context),
         versions: before_and_after.map(|one| one.versions),
     };
-    let names: Vec<&Name> = with_subsection.iter().map(|entry| &entry.name).collect();
-    let mut experiments: Vec<_> = (&with_subsection, &reports)
+    let mut all: Vec<_> = (&with_subsection, &reports)
         .into_par_iter()
         .map(|(entry, report)| Experiment::new(entry, report, &data.subject))
         .collect();
-    let manuscript = Manuscript::read(&author, MAIN, &names);
-    let mut sections = questions::sections(&results, &experiments);
-    let ambiguous = assign_labels(&mut sections, &experiments);
+    let named_exam = answering.filter(|entry| entry.part.name.is_some());
+    let named_exam = named_exam.map(|entry| (entry, entry.part.experiment_report()));
+    if let Some((entry, report)) = &named_exam {
+        all.push(Experiment::new(entry, report, &data.subject));
+    }
 
     let own_reports = (&outline.entries, &contexts).into_par_iter();
     let own_reports: Vec<OwnReport> = own_reports
         .map(|(entry, context)| OwnReport::new(entry, context))
         .collect();
-    let mut macros = numbers(
-        &all_systems,
-        &outline,
-        &contexts,
-        &own_reports,
-        &mut experiments,
-    );
+    let mut macros = numbers(&all_systems, &outline, &contexts, &own_reports, &mut all);
+    let (experiments, exam) = all.split_at(with_subsection.len());
+    let exam = exam.first();
+
+    let names: Vec<&Name> = all.iter().map(|experiment| experiment.name).collect();
+    let manuscript = Manuscript::read(&author, MAIN, &names);
+    let mut sections = questions::sections(&results, experiments);
+    let ambiguous = assign_labels(&mut sections, experiments);
+    let mut wanted = macros::sections(&sections, experiments);
+    wanted.insert(macros::main_system(&data.subject));
+    wanted.extend(macros::hypotheses(&questions.context, experiments));
+    wanted.extend(criterion.map(|_| microbench::SWITCH.to_owned()));
+    let kept = keep_passages(&manuscript, &wanted, &mut sections, data, out)?;
     macros += &macros::subject(results.main_system);
-    macros += &macros::sections(&sections, &experiments);
-    macros += &macros::hypotheses(&questions.context, &experiments);
-    macros += &text_if(criterion.is_some(), macros::switch(microbench::SWITCH));
-    let mut files = texts_and_plots(&results, &sections, &experiments);
+    macros += &macros::define_switches(&kept.switches);
+
+    let mut files = texts_and_plots(&results, &sections, exam, experiments);
+    files.par_extend(all.par_iter().flat_map(|one| one.files(&all)));
+    files.push(list_of_subsections(&outline, exam, experiments));
     key_comments::append(&mut files, &own_reports);
     let former = manuscript.former_experiments(&names);
     files.extend(former.iter().copied().map(subsection::placeholder));
@@ -160,7 +178,11 @@ pub fn write_paper(
     match criterion {
         Some(directory) => files.extend(microbench::files(directory)?),
         // The figures of an earlier call must not stay in the paper.
-        None => files.push(GeneratedFile::tex("parts", "")),
+        None => {
+            let notice = latex::paragraph(&Text::parse(questions::NO_RESULTS));
+            let text = text_if(kept.switches.contains(microbench::SWITCH), notice);
+            files.push(GeneratedFile::tex("parts", &text));
+        }
     }
     generated::replace(&out.join(GENERATED), &files)?;
     let is_new = create_main(&out.join("main.tex"))?;
@@ -174,16 +196,21 @@ pub fn write_paper(
         advice::left_out(&outline, &questions),
         advice::on_other_systems(&results),
         advice::on_labels(&ambiguous),
+        advice::on_passages(&kept, &sections, experiments),
+        present([
+            exam.map(|exam| advice::on_named_exam(exam.name)),
+            advice::on_discussions(&author, experiments),
+        ]),
         advice::on_author_files(&author, &names),
         advice::on_copies(&author, &manuscript, &names),
         advice::on_former_experiments(&former),
         present([criterion.map(|_| microbench::advice(&manuscript))]),
     ];
-    sections.retain(|section| section.lacks_results(&data.subject, &experiments));
+    sections.retain(|section| section.lacks_results(&data.subject, experiments));
     Ok(Paper {
         is_new,
         origin: method::origin(presented.context.data, results.has_other_experiments),
-        contents: advice::contents(data, answering, &questions, &experiments, &author),
+        contents: advice::contents(data, answering, &questions, experiments, &author),
         left_out: notes.concat(),
         unanswered: sections.iter().map(|section| section.name).collect(),
     })
@@ -206,6 +233,27 @@ struct Results<'r> {
     /// The verdict on all that is presented, so that it hides no violation by any of its systems.
     verdict: &'r ConsistencyVerdict,
     versions: Option<Versions<'r, 'r>>,
+}
+
+/// Returns the switches that show the author's text, and tells the sections that stay only for it.
+fn keep_passages(
+    manuscript: &Manuscript<'_>,
+    wanted: &Switches,
+    sections: &mut [PaperSection],
+    whole: &Data,
+    out: &Path,
+) -> Result<Kept, AnalysisError> {
+    let previous = macros::read_switches(&out.join(GENERATED).join("values.tex"));
+    let kept = passages::keep(&manuscript.files, MAIN, wanted, previous.as_ref());
+    let kept = kept.map_err(|lost| AnalysisError::HidesPassages {
+        system: whole.subject.name().to_owned(),
+        passages: listed(lost.iter().map(|passage| &passage.place), "and"),
+    })?;
+    let added: Vec<String> = kept.switches.difference(wanted).cloned().collect();
+    for section in sections {
+        section.is_kept = section.answer.is_empty() && section.is_shown_by(&added);
+    }
+    Ok(kept)
 }
 
 /// Makes the labels of the questions' floats unique. Returns the labels that floats of two
@@ -250,9 +298,28 @@ fn numbers(
     values::file(whole, &all, &keyed)
 }
 
+/// Inputs the subsections in the user's order. A document with the answers of the `exam` skips its subsection.
+fn list_of_subsections(
+    outline: &Outline,
+    exam: Option<&Experiment<'_>>,
+    experiments: &[Experiment<'_>],
+) -> GeneratedFile {
+    let mut text = experiments::input_commands();
+    for entry in outline.experiments() {
+        let is_this = |experiment: &&Experiment<'_>| experiment.name.id == entry.name.id;
+        if let Some(experiment) = experiments.iter().find(is_this) {
+            text += &format!("{}\n", experiment.input());
+        } else if let Some(exam) = exam.filter(is_this) {
+            text += &format!("\\ifdefined\\TelegraftAnswers\\else{}\\fi\n", exam.input());
+        }
+    }
+    GeneratedFile::tex("experiments", &text)
+}
+
 fn texts_and_plots(
     results: &Results<'_>,
     sections: &[PaperSection],
+    exam: Option<&Experiment<'_>>,
     experiments: &[Experiment<'_>],
 ) -> Vec<GeneratedFile> {
     let presented = results.presented;
@@ -261,8 +328,6 @@ fn texts_and_plots(
         results.has_other_experiments,
         results.versions.as_ref(),
     );
-    let inputs: String = experiments.iter().map(Experiment::input).collect();
-    let inputs = experiments::input_commands() + &inputs;
     let aspects = experiments.iter().map(|experiment| {
         let subject = escape(&capitalized(&experiment.subject(Form::Full, experiments)));
         format!("\\item {subject} (Section~{}).\n", experiment.reference())
@@ -271,22 +336,21 @@ fn texts_and_plots(
         ("abstract", abstract_text::latex(results, experiments)),
         ("aspects", aspects.collect()),
         ("method", method),
-        ("experiments", inputs),
         ("pieces", experiments::COMMANDS.to_owned()),
         (
             "threats",
-            method::threats(&presented.context, results.questions, experiments),
+            method::threats(&presented.context, results.questions, exam, experiments),
         ),
         ("conclusions", conclusions::latex(results, experiments)),
     ]
     .map(|(name, text)| (name.to_owned(), text))
     .into();
-    let mut files: Vec<GeneratedFile> = experiments
-        .par_iter()
-        .flat_map(|one| one.files(experiments))
-        .collect();
+    let mut files = Vec::new();
     for section in sections {
         let mut answer = section.answer_latex(presented.context.data, experiments);
+        if exam.is_some_and(|exam| exam.answered.contains(&section.name)) {
+            answer.insert_str(0, MARK_ANSWER);
+        }
         let mut tables = section.floats.tables_latex();
         // An author's `main.tex` includes only the answer of this section.
         if section.name == "systems" && !tables.is_empty() {

@@ -11,7 +11,7 @@ use crate::groups::group::Group;
 use crate::input::data::Data;
 use crate::input::system::Subject;
 use crate::lists::present;
-use crate::prose::{join_non_empty, listed, text_if};
+use crate::prose::{capitalized, join_non_empty, listed, text_if};
 use crate::report::context::Context;
 use crate::report::document::{Document, Figure, Table, TableId, Text};
 use crate::report::sections::answers::Question;
@@ -35,6 +35,10 @@ const NO_ANSWER: &str = "*These results do not answer this question.*";
 
 const NO_EXPERIMENT: &str = "No experiment of this report addresses this question.";
 
+/// Stands in a section that stays only for the author's text.
+pub(super) const NO_RESULTS: &str =
+    "*The current results include no measurements for this section.*";
+
 const TOTAL_ORDER: &str =
     "The checker found a total order of the messages that is consistent with every response.";
 
@@ -55,6 +59,8 @@ pub(super) struct PaperSection {
     pub(super) switch: Option<&'static str>,
     /// Whether an experiment with a subsection of its own bears on the question.
     is_related: fn(&Context<'_>) -> bool,
+    /// Whether only the author's text keeps it in the paper.
+    pub(super) is_kept: bool,
 }
 
 impl PaperSection {
@@ -72,7 +78,28 @@ impl PaperSection {
             floats: Floats::new(numbered_figures(name, figures), tables),
             switch: None,
             is_related: |_| false,
+            is_kept: false,
         }
+    }
+
+    /// Returns the macro that tells `main.tex` that the section has an answer.
+    pub(super) fn answer_switch(&self) -> String {
+        format!("Answers{}", capitalized(self.name))
+    }
+
+    pub(super) fn is_shown_by(&self, switches: &[String]) -> bool {
+        let is_own = |name: &String| Some(&**name) == self.switch || *name == self.answer_switch();
+        switches.iter().any(is_own)
+    }
+
+    /// Returns the experiments that the section refers to if it has no answer.
+    pub(super) fn referred<'e, 'r>(&self, all: &'e [Experiment<'r>]) -> Vec<&'e Experiment<'r>> {
+        let mut related = self.related(all);
+        // Any experiment bears on speed and latency, but not any can stand in for their answers.
+        if self.is_kept && self.switch.is_none() {
+            related.retain(|experiment| experiment.answered.contains(&self.name));
+        }
+        related
     }
 
     pub(super) fn related<'e, 'r>(
@@ -114,10 +141,11 @@ impl PaperSection {
         let command = self.command(&data.subject);
         let command = command.filter(|_| experiments.is_empty());
         if self.answer.is_empty() {
-            let related = self.related(experiments).into_iter();
+            let related = self.referred(experiments).into_iter();
             let references: Vec<String> = related.map(Experiment::reference).collect();
             return match named("Section", &references) {
                 Some(sections) => format!("The results on this question are in {sections}.\n\n"),
+                None if self.is_kept => with_advice(NO_RESULTS, None, data),
                 None if experiments.is_empty() => with_advice(NO_ANSWER, command, data),
                 None => with_advice(NO_EXPERIMENT, command, data),
             };

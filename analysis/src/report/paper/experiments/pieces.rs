@@ -9,7 +9,7 @@ use crate::report::document::{Block, Figure, Table, TableId};
 use crate::report::outline::names::slug;
 pub(super) use crate::report::paper::floats::is_timeline;
 use crate::report::paper::floats::{Floats, NamedFigure, numbered_figures};
-use crate::report::paper::questions;
+use crate::report::paper::questions::{self, PaperSection};
 use crate::report::sections::finding::Suite;
 use crate::report::sections::results::{faults, sweep};
 use crate::report::sections::{over_time, sweep_figures};
@@ -44,12 +44,15 @@ pub(super) struct Pieces {
 }
 
 impl Pieces {
-    /// Takes the lead floats of the experiment's report. Those that the paper's questions would choose
-    /// are optional.
-    pub(super) fn new(report: &PartReport<'_>, stated: &Stated) -> Pieces {
+    /// Takes the lead floats of the experiment's report. Those of its `sections` on the paper's
+    /// questions are optional.
+    pub(super) fn new(
+        report: &PartReport<'_>,
+        sections: Vec<PaperSection>,
+        stated: &Stated,
+    ) -> Pieces {
         let mut lead = Floats::new(lead_figures(report), lead_tables(report, stated));
         lead.match_report(report);
-        let sections = questions::on_measurements(report, true);
         let mut optional = Floats::default();
         for section in sections {
             optional.figures.extend(section.floats.figures);

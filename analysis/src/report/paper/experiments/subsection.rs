@@ -7,7 +7,7 @@ use super::pieces::{Piece, Pieces, is_timeline, lead};
 use super::repetitions::{Stated, shared_notes};
 use super::{PartReport, description, input_commands};
 use crate::input::system::Subject;
-use crate::lists::distinct;
+use crate::lists::{distinct, present};
 use crate::prose::{capitalized, listed, text_if, uncapitalized};
 use crate::report::context::Context;
 use crate::report::document::{Table, Text};
@@ -21,8 +21,11 @@ use crate::report::paper::floats::{
 };
 use crate::report::paper::generated::GeneratedFile;
 use crate::report::paper::latex::{GENERATED, paragraph, prose};
+use crate::report::paper::questions;
 use crate::report::sections::finding::{self, Finding, Form, Suite};
 use crate::report::sections::results::sweep;
+use crate::report::sections::warnings;
+use crate::report::wording::audience::Audience;
 
 const INSTRUCTIONS: &str = "\
 % To change the subsection, copy this file to the directory of main.tex, and edit the copy.
@@ -44,6 +47,8 @@ pub(in crate::report::paper) fn placeholder(id: &str) -> GeneratedFile {
 pub(in crate::report::paper) struct Experiment<'r> {
     pub(in crate::report::paper) name: &'r Name,
     pub(in crate::report::paper) report: &'r PartReport<'r>,
+    /// The names of the paper's questions that it could answer.
+    pub(in crate::report::paper) answered: Vec<&'static str>,
     heading: String,
     stated: Stated,
     pieces: Pieces,
@@ -74,11 +79,14 @@ impl<'r> Experiment<'r> {
             |suite| suite.question.to_owned(),
         );
         let stated = description::stated(&report.context);
+        let sections = questions::on_measurements(report, true);
+        let answered = sections.iter().filter(|section| !section.answer.is_empty());
         Experiment {
             name,
             report,
+            answered: answered.map(|section| section.name).collect(),
             heading: topic + &system,
-            pieces: Pieces::new(report, &stated),
+            pieces: Pieces::new(report, sections, &stated),
             stated,
             other_system,
             findings: finding::results(&report.context),
@@ -182,11 +190,17 @@ impl<'r> Experiment<'r> {
     }
 
     pub(in crate::report::paper) fn input(&self) -> String {
-        format!("\\input{{{GENERATED}/{}}}\n", self.name.subsection())
+        format!("\\input{{{GENERATED}/{}}}", self.name.subsection())
     }
 
     pub(in crate::report::paper) fn reference(&self) -> String {
         format!("\\ref{{sec:{}}}", self.name.subsection())
+    }
+
+    /// Prints ` (Section 2.3)`, or nothing in a document that lacks the subsection.
+    pub(in crate::report::paper) fn optional_reference(&self) -> String {
+        let label = format!("sec:{}", self.name.subsection());
+        format!("\\ifcsname r@{label}\\endcsname{{}} (Section~\\ref{{{label}}})\\fi{{}}")
     }
 
     /// Returns the kind and the name of each float's label.
@@ -231,7 +245,10 @@ impl<'r> Experiment<'r> {
                 paragraph(&Text::plain(self.description())),
             ),
             ("finding".to_owned(), finding),
-            ("caveats".to_owned(), caveats_paragraph(&caveats)),
+            (
+                "caveats".to_owned(),
+                self.warnings() + &caveats_paragraph(&caveats),
+            ),
         ];
         let mut lines: String = texts
             .iter()
@@ -258,6 +275,15 @@ impl<'r> Experiment<'r> {
             &self.subsection(&lines, all),
         ));
         files
+    }
+
+    /// Returns the paragraph with the warnings of its own report. A thesis may lack the abstract and
+    /// the threats, which have them too.
+    fn warnings(&self) -> String {
+        let mut all = present([warnings::draft(self.context())]);
+        all.extend(warnings::sentences(self.context(), Audience::Examiner));
+        let text = Text::parse("*Warnings.* ").then(Text::plain(all.join(" ")));
+        text_if(!all.is_empty(), paragraph(&text))
     }
 
     /// Refers to each of its floats that the author shows.
