@@ -1,6 +1,6 @@
 //! The report of one experiment, as if no other had been given.
 
-use crate::report::context::Context;
+use crate::report::context::{Context, Design};
 use crate::report::document::Document;
 use crate::report::keys::Configurations;
 use crate::report::outline::Entry;
@@ -45,7 +45,7 @@ impl OwnReport {
             id: entry.name.id.clone(),
             configurations: Configurations::new(context),
             document,
-            findings: short_findings(entry, context, &summary),
+            findings: short_findings(context, &summary),
             summary,
         }
     }
@@ -85,8 +85,8 @@ impl OwnTerminal {
     }
 }
 
-fn short_findings(entry: &Entry, context: &Context<'_>, summary: &Summary) -> Vec<String> {
-    if !entry.part.is_experiment() {
+fn short_findings(context: &Context<'_>, summary: &Summary) -> Vec<String> {
+    if context.design == Design::Stress {
         return vec![summary.verdict.clone()];
     }
     let findings = finding::results(context);

@@ -7,7 +7,7 @@ use telegraft_formats::workload::Workload;
 
 use super::{Directory, SkippedRows, read_optional_hlog};
 use crate::input::faults::RunFault;
-use crate::input::old_faults::{begun_fault, reconstruct};
+use crate::input::faults::old_faults::{begun_fault, reconstruct};
 use crate::input::phases::{Completions, PhaseMeter};
 
 /// The largest log of per-second histograms that is read, in bytes.

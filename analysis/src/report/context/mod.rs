@@ -1,7 +1,10 @@
-//! The data that all parts of a report are made from: the configurations, and which settings were varied.
+//! The data that all parts of a report are made from: the configurations, which settings were varied,
+//! and the [`Design`] of the experiment.
 
+mod design;
 pub(crate) mod varied;
 
+pub(crate) use design::Design;
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Workload;
 
@@ -12,8 +15,7 @@ use crate::groups::settings::Aspect;
 use crate::input::data::{Data, Source};
 use crate::input::run::P99;
 use crate::input::system::is_default;
-use crate::lists::distinct;
-use varied::{Distinctions, Varied, compared, is_from_suite_with_main_config, varied};
+use varied::{Distinctions, Varied, compared, varied};
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
 /// that survives the loss of a replica.
@@ -28,8 +30,7 @@ pub(crate) struct Context<'a> {
     pub(crate) varied: Vec<Varied>,
     /// What tells the configurations of a sweep apart.
     pub(crate) distinctions: Distinctions,
-    /// See [`Self::is_sweep`]. The description of each configuration asks for it.
-    is_sweep: bool,
+    pub(crate) design: Design,
     /// See [`Self::of_experiment`].
     is_one_experiment: bool,
     /// Pairs of a workload's name and a load or derived setting that varies within that workload.
@@ -66,12 +67,12 @@ impl<'a> Context<'a> {
             distinctions: Distinctions::among(&compared),
             varied: varied(data, &groups),
             groups,
-            is_sweep: false,
+            design: Design::Single,
             is_one_experiment,
             varied_loads,
             program_context: None,
         };
-        context.is_sweep = context.has_start_of_sweep();
+        context.design = Design::of(&context);
         if let Some(program_data) = &data.program_data {
             context.program_context = Some(Box::new(context.part(program_data)));
         }
@@ -161,90 +162,7 @@ impl<'a> Context<'a> {
 
     /// Whether the results are a sweep without a main configuration. Tables then sum them up.
     pub(crate) fn is_sweep(&self) -> bool {
-        self.is_sweep
-    }
-
-    fn has_start_of_sweep(&self) -> bool {
-        let first_directory = self.first_directory();
-        // Later directories only add to a built-in suite, or to a comparison with the ceiling.
-        let has_known_design = self.groups.iter().any(|group| {
-            group.directory() == first_directory
-                && (group.is_null_system() || self.is_from_built_in_suite(group))
-        });
-        let may_begin_later = self.is_one_experiment && !has_known_design;
-        let begins_sweep = |varied: &Varied, first: &Group<'_>| {
-            let has_main_configuration = is_from_suite_with_main_config(self.data, first)
-                || self.has_built_in_design(varied, first);
-            !has_main_configuration
-                && (first.directory() == first_directory || may_begin_later)
-                && !self.source(first).is_search()
-        };
-        self.swept().any(|varied| {
-            let first_points = varied.first_points(&self.groups);
-            first_points
-                .iter()
-                .any(|at| begins_sweep(varied, &self.groups[*at]))
-        })
-    }
-
-    /// Whether `varied` compares cluster sizes or systems as the built-in suites do: in one of
-    /// them, against the ceiling, or as one of several experiments. `first` is its first point.
-    fn has_built_in_design(&self, varied: &Varied, first: &Group<'_>) -> bool {
-        if varied.is_general_setting() {
-            return false;
-        }
-        let has_ceiling = self
-            .groups
-            .iter()
-            .any(|group| group.is_null_system() && group.directory() == first.directory());
-        self.is_from_built_in_suite(first) || has_ceiling || self.has_experiment_besides(varied)
-    }
-
-    /// Whether the first directory has benchmarks outside the curves of `varied`, and varies a
-    /// general setting. The former alone may only mean that a configuration failed.
-    fn has_experiment_besides(&self, varied: &Varied) -> bool {
-        let benchmarks = self.first_benchmarks();
-        let points = self.curves(varied).concat();
-        benchmarks.iter().any(|group| !points.contains(group))
-            && self
-                .varied
-                .iter()
-                .any(|other| other.is_general_setting() && self.varies_among(other, &benchmarks))
-    }
-
-    fn varies_among(&self, varied: &Varied, groups: &[&Group<'a>]) -> bool {
-        self.curves(varied)
-            .iter()
-            .any(|curve| curve.iter().filter(|point| groups.contains(point)).count() > 1)
-    }
-
-    fn is_from_built_in_suite(&self, group: &Group<'_>) -> bool {
-        self.data.built_in_suite_of(group.runs[0]).is_some()
-    }
-
-    fn first_directory(&self) -> usize {
-        self.groups.iter().map(Group::directory).min().unwrap_or(0)
-    }
-
-    /// Returns the first directory's benchmarks of clusters. They decide the kind of experiment.
-    fn first_benchmarks(&self) -> Vec<&Group<'a>> {
-        let directory = self.first_directory();
-        self.select(|group| {
-            group.directory() == directory && !group.is_null_system() && !group.is_stress()
-        })
-    }
-
-    /// Whether the results are a user's own comparison, of settings or only of workloads. Its
-    /// question is unknown.
-    pub(crate) fn is_users_experiment(&self) -> bool {
-        let benchmarks = self.first_benchmarks();
-        let workloads = distinct(benchmarks.iter().map(|group| &group.config().workload));
-        let compares_workloads = self.varied.is_empty()
-            && workloads.len() > 1
-            && !benchmarks
-                .iter()
-                .any(|group| self.is_from_built_in_suite(group));
-        self.is_sweep() || compares_workloads
+        self.design == Design::Sweep
     }
 
     /// Returns the effects of a setting over all its curves.

@@ -11,6 +11,7 @@ use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::neighbours::FixedValues;
 use crate::input::data::Data;
+use crate::input::suite::BuiltInSuite;
 use crate::input::system::is_default;
 use crate::lists::{distinct, grouped_by, grouped_by_fit, grouped_by_key_and_fit};
 
@@ -18,13 +19,9 @@ use crate::lists::{distinct, grouped_by, grouped_by_fit, grouped_by_key_and_fit}
 /// only a secondary experiment of a larger suite.
 const SWEPT_ONE_IN: usize = 3;
 
-/// The built-in suites that vary settings around one main configuration.
-const SUITES_WITH_MAIN_CONFIG: [&str; 6] =
-    ["conditions", "elections", "exam", "full", "peers", "places"];
-
 pub(crate) fn is_from_suite_with_main_config(data: &Data, group: &Group<'_>) -> bool {
     let suite = data.built_in_suite_of(group.runs[0]);
-    suite.is_some_and(|name| SUITES_WITH_MAIN_CONFIG.contains(&name))
+    suite.is_some_and(BuiltInSuite::has_main_configuration)
 }
 
 /// A setting with several values.

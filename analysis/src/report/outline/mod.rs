@@ -3,9 +3,12 @@
 //!
 //! | file | contents |
 //! |---|---|
+//! | `guess.rs`, `experiments.rs` | which directories are one experiment |
 //! | `part.rs` | the results of some directories, and their report |
 //! | `names.rs` | the name of an experiment in files, labels and macros |
 
+mod experiments;
+mod guess;
 pub(crate) mod names;
 mod part;
 
@@ -19,13 +22,11 @@ use crate::input::arguments::Arguments;
 use crate::input::data::Data;
 use crate::input::gather::Directories;
 use crate::input::precedence;
+use crate::input::suite::Coverage;
 use crate::report::context::Context;
 use crate::report::sections::finding::{self, Finding};
 use crate::{AnalysisError, MAX_EXPERIMENTS};
 use names::{Name, Written};
-
-/// Without an exam, these built-in suites answer some of a paper's questions.
-const SUITES_ON_REPLICAS: [&str; 2] = ["replicas", "default"];
 
 /// The experiments in some results.
 pub(crate) struct Outline {
@@ -48,6 +49,7 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
+    /// Returns what its sections are made from, with its subject and its design.
     pub(crate) fn context(&self) -> Context<'_> {
         if self.has_attachments() {
             Context::new(&self.data)
@@ -147,7 +149,7 @@ impl Outline {
     /// Returns the one of several experiments that answers a paper's questions, if any does.
     pub(crate) fn main_experiment(&self) -> Option<&Entry> {
         let is_candidate = |Entry { part, .. }: &&Entry| {
-            part.has_exam() || part.has_suite(&SUITES_ON_REPLICAS) && !part.has_own_question()
+            part.has_exam() || part.covers(Coverage::Most) && !part.has_own_question()
         };
         self.experiments().filter(is_candidate).min_by_key(|entry| {
             let data = &entry.part.all_systems;

@@ -5,17 +5,14 @@ use std::sync::{Arc, OnceLock};
 use telegraft_formats::settings::Setting;
 
 use crate::input::data::{Data, Source};
-use crate::input::experiments::EXAM_SUITES;
 use crate::input::run::Run;
+use crate::input::suite::Coverage;
 use crate::input::system::{Subject, is_null_system};
-use crate::report::context::Context;
+use crate::report::context::{Context, Design};
 use crate::report::document::Document;
 use crate::report::sections::compose::{compose, consistency_and_method};
 use crate::report::sections::results::sweep;
 use crate::report::sections::summary::Summary;
-
-/// The built-in suites that answer none of a paper's questions.
-const SUITES_WITH_OWN_QUESTION: [&str; 3] = ["delivery", "elections", "growth"];
 
 #[derive(Debug)]
 pub(crate) struct Part {
@@ -96,13 +93,15 @@ impl Part {
         !self.all_systems.runs.iter().all(Run::is_stress)
     }
 
-    pub(super) fn has_suite(&self, suites: &[&str]) -> bool {
+    /// Whether a built-in suite with this coverage wrote one of the directories.
+    pub(super) fn covers(&self, coverage: Coverage) -> bool {
         let data = &self.all_systems;
-        (0..data.sources.len()).any(|at| data.has_suite(at, suites))
+        let mut suites = (0..data.sources.len()).filter_map(|at| data.built_in_suite_in(at));
+        suites.any(|suite| suite.coverage() == coverage)
     }
 
     pub(crate) fn has_exam(&self) -> bool {
-        self.has_suite(&EXAM_SUITES)
+        self.covers(Coverage::All)
     }
 
     /// Whether the experiment asks something else than the questions of a paper.
@@ -110,16 +109,20 @@ impl Part {
         if self.has_exam() {
             return false;
         }
-        let data = &*self.all_systems;
-        if self.name.is_some() || data.has_search() || self.has_suite(&SUITES_WITH_OWN_QUESTION) {
+        if self.name.is_some() || self.covers(Coverage::None) {
             return true;
         }
+        let data = &*self.all_systems;
         let all_systems = Context::of_experiment(data);
         let of_subject = data.of_system(&data.subject);
         let context = all_systems.part(&of_subject);
-        is_sweep_of_systems(&all_systems)
-            || context.is_users_experiment()
-            || matches!(sweep::groups(&context)[..], [only] if only.has_faults())
+        match context.design {
+            Design::Sweep | Design::Search | Design::Workloads => true,
+            Design::Suite(_) | Design::Single | Design::Stress => {
+                is_sweep_of_systems(&all_systems)
+                    || matches!(sweep::groups(&context)[..], [only] if only.has_faults())
+            }
+        }
     }
 
     /// Returns the report in which the first directory decides whether the results are a sweep.

@@ -8,7 +8,7 @@ use telegraft_formats::settings::Setting::{self, *};
 
 use crate::groups::faults;
 use crate::groups::group::Group;
-use crate::report::context::Context;
+use crate::report::context::{Context, Design};
 
 /// What the clients send, and how. Every claim allows these settings.
 const REQUESTS: &[Setting] = &[
@@ -66,7 +66,7 @@ impl Claim {
         let allowed = self.allowed_settings();
         let mut changed = Setting::except_system_and_replicas()
             .filter(|setting| setting.differs_from_default(group.config()));
-        !context.is_users_experiment()
+        !matches!(context.design, Design::Sweep | Design::Workloads)
             && !group.is_stress()
             && self.allows_load(context, group)
             && changed.all(|setting| allowed.contains(&setting))

@@ -36,7 +36,7 @@ use crate::groups::pairing::Difference;
 use crate::input::op::ALL;
 use crate::lists::present;
 use crate::prose::up_to;
-use crate::report::context::Context;
+use crate::report::context::{Context, Design};
 use crate::report::document::Shown;
 use crate::report::wording::description::{Description, Scope, title};
 use crate::report::wording::effects::change::MetricChange;
@@ -235,12 +235,11 @@ fn missing_results(context: &Context<'_>, failed: &[&Group<'_>]) -> Option<Strin
 
 /// Returns the findings that the answers of a report do not state.
 pub(super) fn beyond_answers(context: &Context<'_>) -> Vec<Finding> {
-    if context.is_sweep() {
-        findings(context)
-    } else if context.is_users_experiment() || sweep::groups(context).len() == 1 {
-        present([recovery(context)])
-    } else {
-        Vec::new()
+    match context.design {
+        Design::Sweep => findings(context),
+        Design::Workloads => present([recovery(context)]),
+        _ if sweep::groups(context).len() == 1 => present([recovery(context)]),
+        _ => Vec::new(),
     }
 }
 

@@ -1,15 +1,16 @@
 //! The built-in suites, whose findings are the answers that their reports begin with.
 
 use super::{Content, Finding, Marks, findings};
+use crate::input::suite::BuiltInSuite;
 use crate::prose::text_if;
-use crate::report::context::Context;
+use crate::report::context::{Context, Design};
 use crate::report::document::TableId;
 use crate::report::sections::results::sweep;
 use crate::report::sections::topics::{self, Headline, LATENCY_ANCHOR};
 
 /// What a built-in suite is about.
 pub(crate) struct Suite {
-    names: &'static [&'static str],
+    built_in: BuiltInSuite,
     pub(crate) question: &'static str,
     /// See [`Finding::topic`].
     topic: &'static str,
@@ -21,56 +22,56 @@ pub(crate) struct Suite {
 
 const SUITES: [Suite; 8] = [
     Suite {
-        names: &["exam", "full"],
+        built_in: BuiltInSuite::Exam,
         question: "What does consensus cost a chat?",
         topic: "the cost of consensus",
         anchor: "speed",
         table: TableId::Transports,
     },
     Suite {
-        names: &["replicas"],
+        built_in: BuiltInSuite::Replicas,
         question: "What do more replicas change?",
         topic: "the number of replicas",
         anchor: "replicas",
         table: TableId::Replicas,
     },
     Suite {
-        names: &["conditions"],
+        built_in: BuiltInSuite::Conditions,
         question: "What do slower networks and disks add?",
         topic: "slower networks and disks",
         anchor: "settings",
         table: TableId::Floor,
     },
     Suite {
-        names: &["places"],
+        built_in: BuiltInSuite::Places,
         question: "What does geo-distribution cost?",
         topic: "geo-distribution",
         anchor: "places",
         table: TableId::Places,
     },
     Suite {
-        names: &["peers"],
+        built_in: BuiltInSuite::Peers,
         question: "How do other systems compare?",
         topic: "other systems",
         anchor: "systems",
         table: TableId::Systems,
     },
     Suite {
-        names: &["delivery"],
+        built_in: BuiltInSuite::Delivery,
         question: "How soon do readers see a message?",
         topic: "deliveries",
         anchor: "latency",
         table: TableId::Delivery,
     },
     Suite {
-        names: &["elections"],
+        built_in: BuiltInSuite::Elections,
         question: "How long does an election take?",
         topic: "elections",
         anchor: "elections",
         table: TableId::Elections,
     },
     Suite {
-        names: &["growth"],
+        built_in: BuiltInSuite::Growth,
         question: "What does maintenance cost?",
         topic: "maintenance",
         anchor: "growth",
@@ -79,12 +80,10 @@ const SUITES: [Suite; 8] = [
 ];
 
 impl Suite {
-    /// Returns the suite that measured the first directory. A sweep over a suite is the user's own experiment.
+    /// Returns the question of the results, if they are those of a built-in suite that has one.
     pub(crate) fn of(context: &Context<'_>) -> Option<&'static Suite> {
-        let data = context.data;
-        let is_first = |suite: &&Suite| data.has_suite(0, suite.names);
-        let is_unchanged = !context.is_sweep() && !data.has_search();
-        SUITES.iter().find(is_first).filter(|_| is_unchanged)
+        let mut suites = SUITES.iter();
+        suites.find(|suite| context.design == Design::Suite(suite.built_in))
     }
 
     /// Returns the answers of its report, beginning with that to its question.

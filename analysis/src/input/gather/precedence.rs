@@ -15,7 +15,7 @@ use crate::input::system::has_system_file;
 use crate::lists::{distinct, grouped_by_fit};
 
 /// Lets the directories of one experiment swap their places, so that the one that counts comes first.
-pub(super) fn sort(directories: &mut [Directory]) {
+pub(in crate::input) fn sort(directories: &mut [Directory]) {
     let designs = directories.iter().enumerate().filter_map(Design::new);
     let experiments = grouped_by_fit(designs, |others, design| {
         others.iter().any(|other| design.is_same_experiment(other))
@@ -46,7 +46,7 @@ pub(crate) fn rank(sources: &[Source], runs: &[Run]) -> impl Ord + use<> {
 
 /// Whether one result of a situation counts instead of the `other`, by the same rule. ⚠ A run that
 /// did not test the situation hides no failure, and nothing hides a violation.
-pub(super) fn supersedes(one: &Situation, other: &Situation, sources: &[Source]) -> bool {
+pub(in crate::input) fn supersedes(one: &Situation, other: &Situation, sources: &[Source]) -> bool {
     let rank = |situation: &Situation| {
         let is_draft = sources[situation.source].options.draft;
         let ended_at = situation.ended_at.clone();

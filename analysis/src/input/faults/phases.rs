@@ -5,9 +5,9 @@ use std::ops::Range;
 
 use telegraft_formats::results::{HlogInterval, IntervalRow, Latencies};
 
-use super::faults::FaultPlan;
-use super::op::is_client_operation;
-use super::run::{Run, sum};
+use crate::input::faults::FaultPlan;
+use crate::input::op::is_client_operation;
+use crate::input::run::{Run, sum};
 use crate::stats::Responses;
 
 /// The resolution of `intervals.csv`.
@@ -42,7 +42,7 @@ pub(crate) struct Phase {
 
 /// The clients' operations in each second of a run, from `intervals.csv`.
 #[derive(Debug, Default)]
-pub(super) struct Completions(BTreeMap<u64, SecondTotals>);
+pub(in crate::input) struct Completions(BTreeMap<u64, SecondTotals>);
 
 #[derive(Debug, Default)]
 struct SecondTotals {
@@ -54,7 +54,7 @@ struct SecondTotals {
 }
 
 impl Completions {
-    pub(super) fn add(&mut self, row: &IntervalRow) {
+    pub(in crate::input) fn add(&mut self, row: &IntervalRow) {
         let Some(tenths) = row.ok_per_100ms.filter(|_| is_client_operation(&row.op)) else {
             return;
         };
@@ -112,7 +112,7 @@ impl Completions {
 }
 
 /// Measures the phases of one run. It gets the histograms one by one, to keep memory bounded.
-pub(super) struct PhaseMeter {
+pub(in crate::input) struct PhaseMeter {
     phases: Vec<MeteredPhase>,
 }
 
@@ -124,7 +124,7 @@ struct MeteredPhase {
 }
 
 impl PhaseMeter {
-    pub(super) fn new(run: &Run, completions: &Completions) -> PhaseMeter {
+    pub(in crate::input) fn new(run: &Run, completions: &Completions) -> PhaseMeter {
         let measure = |mut phase: Phase| {
             let bins = completions.bins_inside(&phase.span_ms, run);
             if !bins.is_empty() {
@@ -154,7 +154,7 @@ impl PhaseMeter {
     }
 
     /// Adds one histogram of `latency/RUN.hlog`.
-    pub(super) fn add(&mut self, run: &Run, interval: &HlogInterval) {
+    pub(in crate::input) fn add(&mut self, run: &Run, interval: &HlogInterval) {
         let is_response_time = run.operations().any(|row| row.op.as_str() == interval.tag);
         let second = interval.start.as_secs_f64().round() as u64;
         let mut phases = self.phases.iter_mut();
@@ -167,7 +167,7 @@ impl PhaseMeter {
         }
     }
 
-    pub(super) fn finish(self) -> Vec<Phase> {
+    pub(in crate::input) fn finish(self) -> Vec<Phase> {
         let checked = |MeteredPhase { mut phase, ok, .. }| {
             let responses = &mut phase.responses;
             responses.take_if(|responses| responses.latencies.count() != ok);

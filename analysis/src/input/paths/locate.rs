@@ -17,10 +17,10 @@ use crate::lists::distinct;
 use crate::prose::join_non_empty;
 
 /// The file that `stress --situations` writes.
-pub(super) const SITUATIONS: &str = "situations.json";
+pub(in crate::input) const SITUATIONS: &str = "situations.json";
 
 /// The directory with the verdicts of stress runs.
-pub(super) const VERDICTS: &str = "verdict";
+pub(in crate::input) const VERDICTS: &str = "verdict";
 
 /// The files beside `runs.csv`. If the first run was interrupted, there may be only these.
 const COMPANION_FILES: [&str; 7] = [
@@ -40,24 +40,24 @@ const GENERATED: [&str; 3] = ["tables", "plots", "hdr-percentiles"];
 const MAX_OUT_CHARS: usize = 56;
 
 /// The reason why the second mention of a result directory is ignored.
-pub(super) const GIVEN_TWICE: &str = "it was given twice: the duplicate is ignored";
+pub(in crate::input) const GIVEN_TWICE: &str = "it was given twice: the duplicate is ignored";
 
 /// The results at a path.
 #[derive(Default)]
-pub(super) struct Found {
+pub(in crate::input) struct Found {
     /// The result directories, or the file of runs.
-    pub(super) directories: Vec<PathBuf>,
+    pub(in crate::input) directories: Vec<PathBuf>,
     /// Whether the `directories` are below the path.
-    pub(super) are_nested: bool,
+    pub(in crate::input) are_nested: bool,
     /// The directories that are left out. Earlier reports are not a problem.
-    pub(super) skipped: Vec<Problem>,
+    pub(in crate::input) skipped: Vec<Problem>,
 }
 
 /// Returns the results at `path`.
 ///
 /// # Errors
 /// The path does not exist, or has no results.
-pub(super) fn results(path: &Path) -> Result<Found, ResultsError> {
+pub(in crate::input) fn results(path: &Path) -> Result<Found, ResultsError> {
     let path = enclosing_results(path);
     if path.is_file() {
         return Ok(Found {
@@ -108,7 +108,7 @@ fn with_searches_expanded(path: PathBuf) -> Vec<PathBuf> {
 }
 
 /// Returns a path that is equal for all spellings of a directory.
-pub(super) fn canonical(path: &Path) -> PathBuf {
+pub(in crate::input) fn canonical(path: &Path) -> PathBuf {
     path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }
 
@@ -203,7 +203,7 @@ fn enclosing_results(path: &Path) -> &Path {
 }
 
 /// Returns the directories in a directory, sorted.
-pub(super) fn subdirectories(path: &Path) -> io::Result<Vec<PathBuf>> {
+pub(in crate::input) fn subdirectories(path: &Path) -> io::Result<Vec<PathBuf>> {
     let mut children: Vec<PathBuf> = fs::read_dir(path)?
         .flatten()
         .map(|entry| entry.path())
@@ -214,12 +214,12 @@ pub(super) fn subdirectories(path: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 /// Whether the directory has an entry of this name, of any type.
-pub(super) fn exists(directory: &Path, name: &str) -> bool {
+pub(in crate::input) fn exists(directory: &Path, name: &str) -> bool {
     fs::symlink_metadata(directory.join(name)).is_ok()
 }
 
 /// Whether the directory is as `stress --situations` writes it.
-pub(super) fn has_only_situations(path: &Path) -> bool {
+pub(in crate::input) fn has_only_situations(path: &Path) -> bool {
     exists(path, SITUATIONS) && !exists(path, RunRow::FILE) && !has_companion_files(path)
 }
 

@@ -524,7 +524,7 @@ fn texts_by_shard<W: Word>(rows: &[&RunRow], value: fn(&RunRow) -> &OrOther<W>) 
 
 /// Splits a value of [`common_value_or_texts`] into the shards' own texts. A value that names no
 /// shard is returned whole.
-pub(super) fn split_shard_texts(value: &str) -> Vec<&str> {
+pub(in crate::input) fn split_shard_texts(value: &str) -> Vec<&str> {
     let Some(entries) = value.strip_prefix("shard ") else {
         return vec![value];
     };

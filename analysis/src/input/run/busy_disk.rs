@@ -29,7 +29,7 @@ const MIN_FLUSHES_PER_WRITE: f64 = 0.5;
 const LOG_SYNC: &str = "log_sync";
 
 /// Sets `busy_disk` in the runs of one directory.
-pub(super) fn assign(runs: &mut [Run]) {
+pub(in crate::input) fn assign(runs: &mut [Run]) {
     // Another program's flushes spoil the fsync check, so any run of the same system may show it.
     let lines = runs.iter().map(Run::line);
     let fsyncing = lines.filter(|line| line.flushes_per_write >= Some(MIN_FLUSHES_PER_WRITE));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use telegraft_formats::results::{ClusterRow, ReplicaRole, RunRow};
 
-use super::counter::{Counter, Interval};
+use crate::input::counter::{Counter, Interval};
 
 /// Scrapes that miss at most this many seconds still cover their run, because timers are not exact.
 const COVERAGE_TOLERANCE_S: f64 = 1e-3;
@@ -19,22 +19,22 @@ pub(crate) struct Cluster {
     /// The measured time of the generator that scraped the replicas.
     duration_s: f64,
     /// The measured time until the last scrape. Earlier versions took none after a part of a second.
-    pub(super) scraped_s: f64,
+    pub(in crate::input) scraped_s: f64,
     /// The CPU time of the leader of each second.
     pub(crate) leader_cpu_s: Counter,
     /// The highest sum of the replicas' memory in one scrape.
-    pub(super) peak_bytes: Option<u64>,
+    pub(in crate::input) peak_bytes: Option<u64>,
     /// The number of replicas that reported their memory in the last scrape.
-    pub(super) replicas_in_last_scrape: usize,
+    pub(in crate::input) replicas_in_last_scrape: usize,
     /// The metrics of the leader's consensus actor.
     pub(crate) actor: ActorMetrics,
     /// The lag of all replicas but the leader, under load.
-    pub(super) lag_samples: Vec<LagSample>,
+    pub(in crate::input) lag_samples: Vec<LagSample>,
 }
 
 impl Cluster {
     /// Whether this much time is the whole measured time.
-    pub(super) fn covers_run(&self, seconds: f64) -> bool {
+    pub(in crate::input) fn covers_run(&self, seconds: f64) -> bool {
         seconds + COVERAGE_TOLERANCE_S >= self.duration_s
     }
 }

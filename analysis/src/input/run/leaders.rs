@@ -4,13 +4,13 @@ use std::collections::HashSet;
 
 use telegraft_formats::results::{EventKind, EventRow, Measurement, PositionRow, ReplicaRole};
 
-use super::run::{Run, hits_leader};
+use crate::input::run::{Run, hits_leader};
 
 impl Run {
     /// Drops the event that earlier versions wrote when they first saw the leader, after failed
     /// scrapes. Only in term 1 is it certain that no leader came before. A stress run has no such
     /// event, and may test a program that counts its terms from 0.
-    pub(super) fn drop_first_sight_of_leader(&mut self) {
+    pub(in crate::input) fn drop_first_sight_of_leader(&mut self) {
         if !self.is_stress() {
             self.events
                 .retain(|event| event.event != EventKind::Leader || event.detail != "term 1");
@@ -19,7 +19,7 @@ impl Run {
 
     /// Adds the elections that `positions.csv` shows to the events. `events.csv` has them up to a
     /// second late, and only for a system with metrics.
-    pub(super) fn add_polled_leaders(&mut self) {
+    pub(in crate::input) fn add_polled_leaders(&mut self) {
         let Some(first) = self.positions.first() else {
             return;
         };
@@ -53,7 +53,7 @@ impl Run {
 
     /// Moves the `leader` event after a single fault of the leader to the time of `new_leader_ms`.
     /// That column comes from faster polls than the event.
-    pub(super) fn refine_new_leader_time(&mut self) {
+    pub(in crate::input) fn refine_new_leader_time(&mut self) {
         let faults: Vec<&EventRow> = self
             .events
             .iter()

@@ -17,10 +17,10 @@
 use telegraft_formats::results::{EventKind, EventRow, FaultRow, Measurement};
 use telegraft_formats::workload::{Fault, FaultAction, FaultTarget};
 
-use super::faults::{FaultPlan, RunFault};
-use super::positions::{RETURNS, is_among, time_ms};
-use super::quarters::RunQuarters;
-use super::run::{Run, hits_leader, missed};
+use crate::input::faults::{FaultPlan, RunFault};
+use crate::input::positions::{RETURNS, is_among, time_ms};
+use crate::input::quarters::RunQuarters;
+use crate::input::run::{Run, hits_leader, missed};
 
 const IN_FLIGHT_MS: f64 = FaultRow::IN_FLIGHT_MS as f64;
 
@@ -31,7 +31,9 @@ const EVENT_SKEW_MS: f64 = 20.0;
 const PLANNING_STEP_MS: u64 = 100;
 
 /// Returns the action and the role of an event that begins a fault.
-pub(super) fn begun_fault(event: &EventRow) -> Option<(FaultAction, Option<FaultTarget>)> {
+pub(in crate::input) fn begun_fault(
+    event: &EventRow,
+) -> Option<(FaultAction, Option<FaultTarget>)> {
     let action = event.event.as_str().parse().ok()?;
     if action == FaultAction::Add {
         return Some((action, None));
@@ -40,7 +42,7 @@ pub(super) fn begun_fault(event: &EventRow) -> Option<(FaultAction, Option<Fault
 }
 
 /// Returns the faults of a run. `schedule` is that of its workload, and may be empty.
-pub(super) fn reconstruct(run: &Run, schedule: &[Fault]) -> Vec<RunFault> {
+pub(in crate::input) fn reconstruct(run: &Run, schedule: &[Fault]) -> Vec<RunFault> {
     let Some(gap_ms) = run.gap_after_faults_ms() else {
         return Vec::new();
     };

@@ -8,14 +8,14 @@ use telegraft_formats::home;
 use telegraft_formats::results::logins::host_names;
 use telegraft_formats::results::{OrOther, Testbed};
 
-use super::read::Directory;
+use crate::input::read::Directory;
 use crate::lists::distinct;
 
 /// New names of hosts, by their old ones.
 type NewNames = BTreeMap<String, String>;
 
 /// Removes paths and logins.
-pub(super) fn remove_paths_and_logins(directory: &mut Directory) {
+pub(in crate::input) fn remove_paths_and_logins(directory: &mut Directory) {
     if let Some(suite) = &mut directory.source.suite {
         *suite = suite.split_inclusive('\n').map(with_file_name).collect();
     }
@@ -32,7 +32,7 @@ pub(super) fn remove_paths_and_logins(directory: &mut Directory) {
 }
 
 /// Calls the hosts of all directories `host-1`, `host-2` and so on.
-pub(super) fn number_hosts(directories: &mut [Directory]) {
+pub(in crate::input) fn number_hosts(directories: &mut [Directory]) {
     let old_names = distinct(directories.iter().flat_map(hosts));
     let new_names = (1..).map(|number| format!("host-{number}"));
     let names = old_names.into_iter().zip(new_names).collect();
@@ -137,7 +137,7 @@ fn hosts(directory: &Directory) -> Vec<String> {
     }
     // A file of runs may have come without `hosts.json`.
     for run in &directory.runs {
-        names.extend(super::hosts::names(run.config()));
+        names.extend(crate::input::hosts::names(run.config()));
         names.extend(run.config().busiest_host.as_deref());
         names.extend(run.generators.iter().map(|row| row.generator.as_str()));
     }

@@ -3,8 +3,8 @@
 use telegraft_formats::results::{Measurement, RunRow};
 use telegraft_formats::workload::{Arrival, Sizes, Workload};
 
-use super::op::SEND;
-use super::run::Run;
+use crate::input::op::SEND;
+use crate::input::run::Run;
 
 /// The default is that of an unknown workload.
 #[derive(Clone, Copy, Debug, Default)]
@@ -17,7 +17,7 @@ pub(crate) struct LoadShape {
 }
 
 impl LoadShape {
-    pub(super) fn new(workload: &Workload, row: &RunRow) -> LoadShape {
+    pub(in crate::input) fn new(workload: &Workload, row: &RunRow) -> LoadShape {
         // A sweep of the size replaces the workload's distribution by one value.
         let has_one_size = matches!(workload.message_bytes, Sizes::Fixed(_))
             || workload.message_bytes.typical() != row.message_bytes;

@@ -5,7 +5,7 @@ use telegraft_formats::results::{
     AuditResult, BadValue, FailureKind, FailureRow, OrOther, Row, RunRow, SCHEMA_VERSION,
 };
 
-use super::shards::split_shard_texts;
+use crate::input::shards::split_shard_texts;
 
 /// A part of a row, which can be read even if the row's metrics are damaged.
 #[derive(Clone, Debug, Deserialize, Serialize)]

@@ -9,9 +9,9 @@ use telegraft_formats::results::{
     EventKind, EventRow, PositionRow, Problem, ReplicaRole, Row as _,
 };
 
-use super::cluster::LagSample;
-use super::faults::RunFault;
-use super::run::Run;
+use crate::input::cluster::LagSample;
+use crate::input::faults::RunFault;
+use crate::input::run::Run;
 
 const POLL_INTERVAL_MS: u64 = PositionRow::POLL_INTERVAL_MS;
 
@@ -21,7 +21,8 @@ const MAX_UNPOLLED_S: f64 = 1.0;
 /// The faults during which a replica does not respond.
 const STOPS: [EventKind; 3] = [EventKind::Kill, EventKind::Pause, EventKind::Restart];
 /// The events that end a fault of a replica.
-pub(super) const RETURNS: [EventKind; 3] = [EventKind::Start, EventKind::Resume, EventKind::Mend];
+pub(in crate::input) const RETURNS: [EventKind; 3] =
+    [EventKind::Start, EventKind::Resume, EventKind::Mend];
 
 /// The time from the end of a fault until its replica has applied what it missed.
 #[derive(Clone, Copy, Debug)]
@@ -88,17 +89,17 @@ fn poll_of(position: &PositionRow) -> u64 {
     position.at_ms / POLL_INTERVAL_MS
 }
 
-pub(super) fn time_ms(event: &EventRow) -> u64 {
+pub(in crate::input) fn time_ms(event: &EventRow) -> u64 {
     (event.at_s * 1e3).round() as u64
 }
 
-pub(super) fn is_among(event: &EventRow, kinds: &[EventKind]) -> bool {
+pub(in crate::input) fn is_among(event: &EventRow, kinds: &[EventKind]) -> bool {
     kinds.iter().any(|kind| event.event == *kind)
 }
 
 impl Run {
     /// Drops positions that end before the run does, as in a truncated file.
-    pub(super) fn drop_incomplete_positions(&mut self) -> Option<Problem> {
+    pub(in crate::input) fn drop_incomplete_positions(&mut self) -> Option<Problem> {
         let last_s = self.positions.last()?.at_ms as f64 / 1e3;
         if last_s + MAX_UNPOLLED_S >= self.config().duration_s {
             return None;

@@ -1,6 +1,14 @@
 //! The planned faults of a run, and whether they caused an outage.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `old_faults.rs` | the faults of results without `faults.csv` |
+//! | `phases.rs` | the phases between the faults |
+//! | `maintenance.rs` | the maintenance tasks among them |
 
 pub(crate) mod maintenance;
+pub(super) mod old_faults;
+pub(crate) mod phases;
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,22 @@
 //! One run, with all data that was read from its result files.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `validity.rs`, `inclusion.rs` | whether it is valid, and whether the results include it |
+//! | `latency.rs`, `steadiness.rs`, `shards.rs` | its latencies, its steady state, and its generators |
+//! | `resources.rs`, `positions.rs` | its CPU, memory and messages, and the lag and catch-up of its replicas |
+//! | `load_shape.rs` | its rates of bytes and of deliveries |
+//! | `leaders.rs` | its changes of leader |
+//! | `hosts.rs`, `busy_disk.rs` | its hosts, and whether other programs kept its disk busy |
 
+pub(super) mod busy_disk;
+pub(crate) mod hosts;
 mod inclusion;
 mod latency;
+mod leaders;
+pub(super) mod load_shape;
+pub(crate) mod positions;
+pub(crate) mod resources;
 mod shards;
 mod steadiness;
 mod validity;
@@ -25,10 +40,10 @@ use crate::input::definition::Variant;
 use crate::input::failed_requests::FailedRequests;
 use crate::input::faults::RunFault;
 use crate::input::hosts::WritePath;
-use crate::input::load_shape::LoadShape;
 use crate::input::op::{ALL, Op, delivery, is_client_operation};
 use crate::input::phases::Phase;
 use crate::input::quarters::RunQuarters;
+use crate::input::run::load_shape::LoadShape;
 use crate::input::system::{delay_mechanism, has_system_file, is_default};
 use crate::input::timeline::Timeline;
 

@@ -11,10 +11,10 @@ use telegraft_formats::workload::counted;
 use crate::input::audit_row::is_violation;
 use crate::input::data::Data;
 use crate::input::definition::assign_variants;
-use crate::input::experiments::EXAM_SUITES;
 use crate::input::precedence;
 use crate::input::run::Run;
 use crate::input::stress::{Stress, StressOutcome};
+use crate::input::suite::BuiltInSuite;
 use crate::input::system::{Subject, has_system_file, is_null_system};
 use crate::lists::{distinct, grouped_by};
 
@@ -48,7 +48,7 @@ impl Data {
 
     /// Chooses the subject. A user's program comes before all other systems, and then the system
     /// of an exam. Apart from that, the first directory decides.
-    pub(super) fn choose_subject(&mut self) {
+    pub(in crate::input) fn choose_subject(&mut self) {
         let systems = self.systems();
         let preferred = systems.iter().min_by_key(|(source, name)| {
             let subject = self.subject_named(name);
@@ -56,7 +56,7 @@ impl Data {
             let position_in_suite = listed.iter().position(|other| other == name);
             (
                 !subject.is_program(),
-                !self.has_suite(*source, &EXAM_SUITES),
+                self.built_in_suite_in(*source) != Some(BuiltInSuite::Exam),
                 *source,
                 subject != Subject::Telegraft,
                 position_in_suite,

@@ -23,7 +23,7 @@ const MAX_DESCRIBED_FAULTS: usize = 5;
 const DURATION_ERROR_S: f64 = 0.01;
 
 /// `null` cannot have faults, and a stress run draws its own, so neither has the setting.
-pub(super) fn assign(data: &mut Data) {
+pub(in crate::input) fn assign(data: &mut Data) {
     let benchmarks = (0..data.runs.len()).filter(|at| {
         let run = &data.runs[*at];
         !run.is_stress() && !is_null_system(run.config())

@@ -35,7 +35,7 @@ pub(crate) struct FailedRequests(BTreeMap<RequestFailure, u64>);
 
 impl FailedRequests {
     /// Adds a cell such as `503:12 timeout:1`.
-    pub(super) fn add_cell(&mut self, cell: &str) {
+    pub(in crate::input) fn add_cell(&mut self, cell: &str) {
         for (word, count) in cell.split(' ').filter_map(|pair| pair.split_once(':')) {
             if let Some(failure) = RequestFailure::parse(word)
                 && let Ok(count) = count.parse()

@@ -1,9 +1,20 @@
 //! Reads one result directory, and notes everything that cannot be read.
 //!
 //! The small files come first. They determine what is kept of the large ones.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `measured.rs`, `faults.rs`, `verdicts.rs`, `situations.rs` | the files beside `runs.csv` |
+//! | `audit_row.rs` | what can still be read of a damaged row |
+//! | `completeness.rs`, `drawn_runs.rs` | missing rows, and the runs that are plotted over time |
+//! | `privacy.rs` | removing paths, logins and host names |
 
+pub(crate) mod audit_row;
+pub(super) mod completeness;
+pub(crate) mod drawn_runs;
 mod faults;
 mod measured;
+pub(super) mod privacy;
 mod situations;
 mod verdicts;
 
@@ -22,13 +33,13 @@ use telegraft_formats::suite::{JobOptions, Overrides, Suite};
 use telegraft_formats::workload::Workload;
 
 use crate::input::audit_row::{AuditRow, is_violation};
+use crate::input::data::suite_history::MissingRuns;
 use crate::input::data::{Recording, Source};
 use crate::input::locate::{exists, has_only_situations};
 use crate::input::machine_and_build::{Resume, same, same_hosts, setup_changes};
 use crate::input::run::Run;
 use crate::input::situations::Situation;
 use crate::input::stress::Stress;
-use crate::input::suite_history::MissingRuns;
 
 const RECORDINGS: &str = "recordings.json";
 

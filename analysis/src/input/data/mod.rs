@@ -1,4 +1,14 @@
 //! Everything that was read of one result directory or several.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `failures.rs` | the attempts that left no results |
+//! | `suite_history.rs` | a suite that ended early, or whose program changed |
+//! | `subject.rs` | which system the findings are about, and its results alone |
+
+mod failures;
+mod subject;
+pub(super) mod suite_history;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -6,16 +16,17 @@ use std::path::{Path, PathBuf};
 use telegraft_formats::results::{
     Environment, FailureRow, LogStorage, Percentile, ProbeRow, Problem, ResultsError, Testbed,
 };
-use telegraft_formats::suite::{JobOptions, built_in_suites, percentiles_of};
+use telegraft_formats::suite::{JobOptions, percentiles_of};
 use telegraft_formats::workload::{Workload, counted};
 
 use crate::AnalysisError;
 use crate::input::arguments::NamedPaths;
 use crate::input::audit_row::AuditRow;
+use crate::input::data::suite_history::MissingRuns;
 use crate::input::run::Run;
 use crate::input::situations::Situation;
 use crate::input::stress::Stress;
-use crate::input::suite_history::MissingRuns;
+use crate::input::suite::BuiltInSuite;
 use crate::input::system::Subject;
 use crate::lists::grouped_by;
 
@@ -331,12 +342,27 @@ impl Data {
         workloads.find(|workload| workload.name == run.config().workload)
     }
 
-    /// Returns the name of the built-in suite that made a run, if one did.
-    pub(crate) fn built_in_suite_of(&self, run: &Run) -> Option<&'static str> {
+    /// Returns the built-in suite that made a run, if one did.
+    pub(crate) fn built_in_suite_of(&self, run: &Run) -> Option<BuiltInSuite> {
         let stated = self.sources[run.source].options.built_in.as_ref();
-        let name = stated.unwrap_or(&run.config().suite);
-        let mut names = built_in_suites().into_iter().map(|suite| suite.name);
-        names.find(|known| known == name)
+        stated.unwrap_or(&run.config().suite).parse().ok()
+    }
+
+    /// Returns the built-in suite that wrote a directory, if one did.
+    pub(crate) fn built_in_suite_in(&self, directory: usize) -> Option<BuiltInSuite> {
+        self.built_in_suite_of(self.runs_in(directory).next()?)
+    }
+
+    /// Returns the directory that has this one's runs. Those of later shards were merged into the first.
+    pub(crate) fn merged_into(&self, directory: usize) -> usize {
+        let source = &self.sources[directory];
+        let has_runs = |at: usize| self.runs_in(at).next().is_some();
+        if source.runs == 0 || has_runs(directory) {
+            return directory;
+        }
+        (0..self.sources.len())
+            .find(|at| self.sources[*at].nonce() == source.nonce() && has_runs(*at))
+            .unwrap_or(directory)
     }
 
     /// Returns the machines and builds of the directories, as far as they are known.

@@ -5,10 +5,10 @@
 use telegraft_formats::results::{ArrivalModel, EventKind, Measurement};
 use telegraft_formats::settings::Setting;
 
-use super::cluster::{ReplicaTotals, Usage};
-use super::counter::Counter;
-use super::op::{ALL, Op};
-use super::run::{Run, hits_leader};
+use crate::input::cluster::{ReplicaTotals, Usage};
+use crate::input::counter::Counter;
+use crate::input::op::{ALL, Op};
+use crate::input::run::{Run, hits_leader};
 use crate::number::mean;
 
 /// The replicas whose resources a value covers.
@@ -92,7 +92,7 @@ impl Run {
 
     /// Removes the machines' utilization if it is only the generator's. Earlier versions
     /// did not measure the hosts in a closed loop with a count of operations.
-    pub(super) fn forget_unmeasured_hosts(&mut self) {
+    pub(in crate::input) fn forget_unmeasured_hosts(&mut self) {
         let config = self.config();
         let has_count = Setting::Operations.differs_from_default(config);
         let was_unmeasured = self.is_from_before_0_1_2()

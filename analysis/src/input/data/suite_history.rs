@@ -19,7 +19,11 @@ pub(crate) struct MissingRuns {
 
 impl MissingRuns {
     /// Compares the runs that `bench` set out to make with those that have results or have `failed`.
-    pub(super) fn find(unfinished: &[String], runs: &[Run], failed: &[&str]) -> Option<Self> {
+    pub(in crate::input) fn find(
+        unfinished: &[String],
+        runs: &[Run],
+        failed: &[&str],
+    ) -> Option<Self> {
         let finished = runs.iter().filter(|run| !run.was_interrupted());
         let mut made: BTreeSet<&str> = finished.map(|run| &*run.config().run_id).collect();
         made.extend(failed);

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use telegraft_formats::results::{IntervalRow, LatencyUs, Tenths};
 
-use super::run::sum;
 use crate::input::cluster::ReplicaSecond;
 use crate::input::op::{ALL, Op, is_pseudo_operation};
+use crate::input::run::sum;
 
 /// The 100 ms bins are kept only for this many seconds. A plot of a longer run could not show
 /// them.

@@ -17,7 +17,7 @@ use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use telegraft_formats::results::ResultsError;
 
-use super::locate::{exists, has_results, subdirectories, unreadable};
+use crate::input::locate::{exists, has_results, subdirectories, unreadable};
 use crate::io_failure;
 use crate::prose::{listed, text_if};
 use crate::stats::{Estimate, Interval};

@@ -1,22 +1,34 @@
 //! Reads result directories, and gathers any of them into one [`Data`].
+//!
+//! | file | contents |
+//! |---|---|
+//! | `machine_and_build.rs` | which directories have an equal machine and build |
+//! | `shards.rs`, `slo.rs` | merging shards, and checking SLOs |
+//! | `definition.rs`, `fault_schedule.rs` | the settings that come from `suite.toml`: `variant` and `fault` |
+//! | `precedence.rs` | which of two measurements of a user's program counts |
+
+pub(crate) mod definition;
+pub(crate) mod fault_schedule;
+pub(crate) mod machine_and_build;
+pub(crate) mod precedence;
+pub(crate) mod shards;
+pub(crate) mod slo;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::iter::zip;
 use std::path::{Path, PathBuf};
 
 use telegraft_formats::home;
-use telegraft_formats::results::{Problem, Row as _, RunRow};
+use telegraft_formats::results::{Problem, Reason, Row as _, RunRow};
 use telegraft_formats::suite::inline_workloads;
 
 use crate::AnalysisError;
+use crate::input::arguments::NamedPaths;
 use crate::input::data::{Data, Source};
-use crate::input::load_shape::LoadShape;
-use crate::input::read::{self, Directory};
-use crate::input::run::Run;
-use crate::input::{
-    busy_disk, completeness, definition, drawn_runs, fault_schedule, hosts, locate,
-    machine_and_build, precedence, privacy, shards,
-};
+use crate::input::locate;
+use crate::input::read::{self, Directory, completeness, drawn_runs, privacy};
+use crate::input::run::load_shape::LoadShape;
+use crate::input::run::{Run, busy_disk, hosts};
 use crate::lists::distinct;
 
 /// Returns the indexes of the runs that keep their per-second values.
@@ -200,6 +212,31 @@ impl Data {
     pub(crate) fn read_with_seconds(paths: &[PathBuf]) -> Result<Data, AnalysisError> {
         let choose_all = |runs: &[&Run]| (0..runs.len()).collect();
         Ok(Directories::read_keeping_seconds(paths, choose_all)?.gather())
+    }
+
+    /// Records the experiments that the user has named. Their paths are among those that were read.
+    pub(crate) fn with_names(mut self, named: &[NamedPaths]) -> Data {
+        let directories = |path: &PathBuf| {
+            let found = locate::results(path).into_iter();
+            found
+                .flat_map(|found| found.directories)
+                .map(|path| locate::canonical(&path))
+        };
+        for NamedPaths { name, paths, after } in named {
+            let paths: Vec<PathBuf> = paths.iter().flat_map(directories).collect();
+            // `results/* network=results/delay` names a directory twice on purpose.
+            self.problems.retain(|problem| {
+                let path = home::resolve(Path::new(&problem.file), Path::new(""));
+                problem.reason != Reason::from(locate::GIVEN_TWICE)
+                    || !path.is_ok_and(|path| paths.contains(&locate::canonical(&path)))
+            });
+            self.named.push(NamedPaths {
+                name: name.clone(),
+                paths,
+                after: after.iter().flat_map(directories).last(),
+            });
+        }
+        self
     }
 
     fn add(&mut self, mut directory: Directory, name: String, has_several: bool) {

@@ -5,21 +5,21 @@ use std::ops::Range;
 use telegraft_formats::results::IntervalRow;
 use telegraft_formats::workload::bounds::MAX_DURATION;
 
-use super::op::{Op, SEND, is_client_operation};
+use crate::input::op::{Op, SEND, is_client_operation};
 
 /// The time that one row of `cluster.csv` covers.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Interval {
-    pub(super) second: u32,
+pub(in crate::input) struct Interval {
+    pub(in crate::input) second: u32,
     /// The part of the second that lies in the measured time.
-    pub(super) length_s: f64,
+    pub(in crate::input) length_s: f64,
     /// The time between the two responses that the row's rates come from.
     pub(super) elapsed_s: f64,
 }
 
 impl Interval {
     /// Returns the measured time until the interval's end.
-    pub(super) fn end_s(self) -> f64 {
+    pub(in crate::input) fn end_s(self) -> f64 {
         f64::from(self.second) + self.length_s
     }
 }
@@ -27,16 +27,16 @@ impl Interval {
 /// How much a counter grew in the seconds for which that is known.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Counter {
-    pub(super) growth: f64,
+    pub(in crate::input) growth: f64,
     /// The measured time in those seconds.
-    pub(super) length_s: f64,
+    pub(in crate::input) length_s: f64,
     /// Those seconds, in ascending order.
-    pub(super) seconds: Vec<Range<u32>>,
+    pub(in crate::input) seconds: Vec<Range<u32>>,
 }
 
 impl Counter {
     /// Adds the next interval, if its rate is known.
-    pub(super) fn add(&mut self, interval: Interval, per_s: Option<f64>) {
+    pub(in crate::input) fn add(&mut self, interval: Interval, per_s: Option<f64>) {
         let Some(per_s) = per_s else { return };
         self.growth += per_s * interval.elapsed_s;
         self.length_s += interval.length_s;
@@ -70,7 +70,7 @@ struct SuccessesInSecond {
 }
 
 impl Successes {
-    pub(super) fn add(&mut self, row: &IntervalRow) {
+    pub(in crate::input) fn add(&mut self, row: &IntervalRow) {
         let second = row.second as usize;
         if !is_client_operation(&row.op) || u64::from(row.second) >= MAX_DURATION.as_secs() {
             return;
@@ -91,7 +91,7 @@ impl Successes {
     }
 
     /// Returns the sends, or all operations, in the seconds of `counter`.
-    pub(super) fn during(&self, counter: &Counter, op: &Op) -> Option<f64> {
+    pub(in crate::input) fn during(&self, counter: &Counter, op: &Op) -> Option<f64> {
         let mut sum = 0.0;
         for second in counter.seconds.iter().cloned().flatten() {
             let successes = (*self.by_second.get(second as usize)?)?;

@@ -22,16 +22,20 @@ pub(crate) fn same_hosts(one: Option<&Testbed>, other: Option<&Testbed>) -> bool
 }
 
 /// One `bench --resume` of a suite.
-pub(super) struct Resume {
+pub(in crate::input) struct Resume {
     /// Whether the resume had the same machines and build as the first start.
-    pub(super) has_same_setup: bool,
+    pub(in crate::input) has_same_setup: bool,
     /// The runs that were still missing when the resume began.
-    pub(super) pending_runs: Vec<String>,
+    pub(in crate::input) pending_runs: Vec<String>,
 }
 
 /// Lists the runs that were measured on a changed setup, which `setup` describes. The `resumes`
 /// come from the files `<stem>-2.json`, `<stem>-3.json` and so on.
-pub(super) fn setup_changes(stem: &str, setup: &str, resumes: Vec<Resume>) -> Vec<Problem> {
+pub(in crate::input) fn setup_changes(
+    stem: &str,
+    setup: &str,
+    resumes: Vec<Resume>,
+) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (index, resume) in resumes.iter().enumerate() {
         let mut measured = resume.pending_runs.clone();
