@@ -83,14 +83,7 @@ impl QueryArgs {
             other => Failure::usage(other),
         })?;
         if let Some(out) = out {
-            let write_error = || Failure::io(format!("write {}", out.display()));
-            // Create the directories first: a path such as `new/../runs.csv` resolves only then.
-            if let Some(parent) = out.parent() {
-                fs::create_dir_all(parent).map_err(write_error())?;
-            }
-            out_file::check(out, &inputs, is_saved_table)?;
-            fs::write(out, bytes).map_err(write_error())?;
-            say!("Wrote {}", out.display());
+            self.save(out, &bytes)?;
         } else {
             output::print(&String::from_utf8_lossy(&bytes))?;
         }
@@ -98,6 +91,19 @@ impl QueryArgs {
             say!("{message}");
         }
         Ok(Exit::Done)
+    }
+
+    /// Writes a file, unless that would replace an input.
+    pub(crate) fn save(&self, out: &Path, bytes: &[u8]) -> Result<(), Failure> {
+        let write_error = || Failure::io(format!("write {}", out.display()));
+        // Create the directories first: a path such as `new/../runs.csv` resolves only then.
+        if let Some(parent) = out.parent() {
+            fs::create_dir_all(parent).map_err(write_error())?;
+        }
+        out_file::check(out, &Arguments::parse(&self.paths)?.paths, is_saved_table)?;
+        fs::write(out, bytes).map_err(write_error())?;
+        say!("Wrote {}", out.display());
+        Ok(())
     }
 
     /// `inputs` are the paths, without any NAME of `NAME=FILE`.

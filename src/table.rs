@@ -1,6 +1,6 @@
 //! `telegraft table`: a table with the rows, columns and metrics that the user chooses.
 
-use std::path::PathBuf;
+use std::path::{self, Path, PathBuf};
 
 use telegraft_analysis::report::query::{Rename, TableFormat, TableLayout, marked_as_saved};
 
@@ -18,6 +18,10 @@ Examples:
   Write a LaTeX table with columns for each workload:
     telegraft table results/a --rows replicas --cols workload \\
       --metric throughput,p99 --out cost.tex
+
+  Quote a table's cells, as in \\TelegraftValue{costs/3/memory_mb}:
+    telegraft table results/a --rows replicas --where workload=write-heavy \\
+      --metric memory --out cost-table.tex --values costs.tex
 
   Print ratios to one replica, for pandas:
     telegraft table results/a --rows replicas --where workload=write-heavy \\
@@ -76,6 +80,11 @@ pub(crate) struct Args {
     /// LaTeX needs the packages array, booktabs and siunitx, and for a wide table graphicx and rotating.
     #[arg(long, value_name = "FILE", help_heading = heading::OUTPUT)]
     out: Option<PathBuf>,
+    /// Also write the cells to this .tex file, for \TelegraftValue.
+    ///
+    /// After \input{costs}, \TelegraftValue{costs/ROW/COLUMN} gives a cell of the file costs.tex. Its first lines list the rows and columns.
+    #[arg(long, value_name = "FILE", help_heading = heading::OUTPUT)]
+    values: Option<PathBuf>,
     /// One of text, csv, markdown, latex and json [default: by --out, or text].
     ///
     /// --json is short for --format json.
@@ -93,7 +102,9 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
         (None, Some(path)) => extension(path),
         (None, None) => Some(TableFormat::Text),
     };
-    let name = out.and_then(|out| out.file_stem()).unwrap_or_default();
+    if let Some(values) = &args.values {
+        check_values_file(values, out)?;
+    }
     let layout = TableLayout {
         rows: args.rows.clone(),
         cols: args.cols.clone(),
@@ -101,7 +112,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
         title: args.title.clone(),
         subtitle: args.subtitle.clone(),
         renames: args.rename.clone(),
-        name: name.to_string_lossy().into_owned(),
+        name: out.map_or_default(stem),
         format: format.ok_or(Failure::usage(
             "--out must end in .txt, .csv, .md, .tex or .json, unless --format is given",
         ))?,
@@ -109,12 +120,43 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     // Only a terminal wraps long lines, so pipes and files get the table in one piece.
     let terminal_width = output::terminal_width().filter(|_| out.is_none());
     let max_width = terminal_width.unwrap_or(usize::MAX);
-    args.query.run(out, |query| {
-        let mut table = query.table_within(&layout, max_width)?;
+    let mut values = None;
+    let exit = args.query.run(out, |query| {
+        let name = args.values.as_deref().map(stem);
+        let mut table;
+        (table, values) = query.table_with_values(&layout, max_width, name.as_deref())?;
         if out.is_some() {
             let text = String::from_utf8_lossy(&table.bytes);
             table.bytes = marked_as_saved(&text, layout.format).into_bytes();
         }
         Ok(table)
-    })
+    })?;
+    if let Some((file, text)) = args.values.as_deref().zip(values) {
+        let text = marked_as_saved(&text, TableFormat::Latex);
+        args.query.save(file, text.as_bytes())?;
+    }
+    Ok(exit)
+}
+
+fn stem(file: &Path) -> String {
+    let stem = file.file_stem().unwrap_or_default();
+    stem.to_string_lossy().into_owned()
+}
+
+fn check_values_file(values: &Path, out: Option<&Path>) -> Result<(), Failure> {
+    if values
+        .extension()
+        .is_none_or(|extension| extension != "tex")
+    {
+        return Err(Failure::usage(
+            "--values must name a file that ends in .tex",
+        ));
+    }
+    let resolved = |file: &Path| file.canonicalize().or_else(|_| path::absolute(file)).ok();
+    if out.is_some_and(|out| resolved(out) == resolved(values)) {
+        return Err(Failure::usage(
+            "--values and --out must name different files",
+        ));
+    }
+    Ok(())
 }

@@ -152,6 +152,23 @@ async fn no_input_is_overwritten() {
 }
 
 #[tokio::test]
+async fn values_get_a_latex_file_of_their_own_with_its_name() {
+    let dir = workspace();
+    for wrong in ["--values mine.csv", "--out t.tex --values ./t.tex"] {
+        let ended = run(&dir, &format!("table mine.csv {wrong}")).await;
+        ended.exits_with(2).says(&["--values"]);
+    }
+    assert_eq!(fs::read_dir(&dir).unwrap().count(), 2);
+    let command = "table mine.csv --values mine-report/tables/my_costs.tex";
+    let printed = run(&dir, command).await.exits_with(0).stdout;
+    assert!(printed.contains("600"), "{printed}");
+    run(&dir, "report mine.csv").await.exits_with(0);
+    let values = fs::read_to_string(dir.path().join("mine-report/tables/my_costs.tex")).unwrap();
+    assert!(values.contains("{my-costs/ROW/COLUMN}"), "{values}");
+    assert!(values.contains("\\num{600}"), "{values}");
+}
+
+#[tokio::test]
 async fn a_report_leaves_saved_tables_alone() {
     let dir = workspace();
     let path = |name: &str| dir.path().join("mine-report/tables").join(name);

@@ -59,7 +59,7 @@ pub use crate::input::locate::{default_out, is_user_table};
 use context::Context;
 use document::{Document, TableId};
 use outline::{Entry, Outline};
-use output::values::Values;
+use output::values::{Values, ValuesFile};
 use output::{earlier, files, json, markdown, values};
 use single_experiment::{OwnReport, OwnTerminal};
 
@@ -110,8 +110,7 @@ pub struct Draft {
     /// The report on all, if there are several.
     combined: Option<(Summary, Document)>,
     report: Report,
-    /// The content of `values.tex`.
-    values: String,
+    values: ValuesFile,
     with_png: bool,
 }
 
@@ -137,7 +136,7 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
     let ((own_reports, terminals), values): ((Vec<_>, Vec<_>), Vec<_>) =
         rayon::join(|| own_reports.unzip(), || values.collect());
     let keyed: Vec<_> = own_reports.iter().map(OwnReport::keyed).collect();
-    let values_of = |context: &Context<'_>| values::file(context, &values, &keyed);
+    let values_of = |context: &Context<'_>| values::file_with_notes(context, &values, &keyed);
     let (combined, report, values) = if let [only] = &own_reports[..] {
         let report = Report {
             markdown: markdown::markdown(&only.document),
@@ -209,9 +208,9 @@ impl Draft {
         }
     }
 
-    /// Says which names of experiments have no effect.
+    /// Says which names of experiments have no effect, and whether `values.tex` is too large for TeX.
     pub fn notes(&self) -> Vec<String> {
-        self.whole.ignored_names()
+        [self.whole.ignored_names(), self.values.notes.clone()].concat()
     }
 
     /// Returns the summary as the commands print it: with a second table, and with ANSI escape
@@ -262,7 +261,7 @@ impl Draft {
         files::write(
             self.document(),
             &self.report.markdown,
-            &self.values,
+            &self.values.text,
             self.with_png,
             out,
         )

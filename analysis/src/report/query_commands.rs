@@ -14,6 +14,7 @@ use crate::input::data::Data;
 use crate::prose::text_if;
 use crate::report::context::Context;
 use crate::report::output::table::latex::escape::lacks_glyph;
+use crate::report::output::values::own_table_file;
 
 const GLYPH_WARNING: &str = "⚠ The table has characters that pdfLaTeX may lack, such as Greek or Cyrillic letters. \
     Letters are transliterated, and other characters are written as code points (U+).";
@@ -60,6 +61,41 @@ impl Query {
         layout: &TableLayout,
         max_width: usize,
     ) -> Result<Output, QueryError> {
+        Ok(self.table_with_values(layout, max_width, None)?.0)
+    }
+
+    /// Like [`Query::table_within`]. With a `values_name`, it also returns a LaTeX file that has the
+    /// cells for `\TelegraftValue`, under that name.
+    pub fn table_with_values(
+        &self,
+        layout: &TableLayout,
+        max_width: usize,
+        values_name: Option<&str>,
+    ) -> Result<(Output, Option<String>), QueryError> {
+        let (table, mut output) = self.rendered_table(layout, max_width)?;
+        let Some(name) = values_name else {
+            return Ok((output, None));
+        };
+        // The cells of CSV and JSON have no marks.
+        let table = if layout.format.is_machine_readable() {
+            let for_readers = TableLayout {
+                format: TableFormat::Text,
+                ..layout.clone()
+            };
+            self.rendered_table(&for_readers, max_width)?.0
+        } else {
+            table
+        };
+        let (values, warning) = own_table_file(&table, &table::latex_name(name));
+        output.messages.extend(warning);
+        Ok((output, Some(values)))
+    }
+
+    fn rendered_table(
+        &self,
+        layout: &TableLayout,
+        max_width: usize,
+    ) -> Result<(Table, Output), QueryError> {
         let needs = Needs {
             settings: [&layout.rows[..], &layout.cols].concat(),
             is_for_programs: layout.format.is_machine_readable(),
@@ -72,7 +108,7 @@ impl Query {
                 messages.extend(text.contains(lacks_glyph).then(|| GLYPH_WARNING.to_owned()));
             }
             let bytes = render(&table, layout, max_width).into_bytes();
-            Ok(Output { bytes, messages })
+            Ok((table, Output { bytes, messages }))
         })
     }
 
@@ -98,11 +134,11 @@ impl Query {
         self.select(needs, |selection| plot::sweep::draw(selection, layout))
     }
 
-    fn select(
+    fn select<T>(
         &self,
         needs: Needs<'_>,
-        arrange: impl FnOnce(Selection<'_>) -> Result<Output, QueryError>,
-    ) -> Result<Output, QueryError> {
+        arrange: impl FnOnce(Selection<'_>) -> Result<T, QueryError>,
+    ) -> Result<T, QueryError> {
         let references = self.relative_to.iter().map(|filter| filter.setting.clone());
         let settings: Vec<String> = references.chain(needs.settings).collect();
         if let Some(choices) = &self.choices {

@@ -7,6 +7,7 @@ mod experiments;
 mod findings;
 mod lookup;
 mod outline;
+mod own_tables;
 mod passages;
 mod preconditions;
 mod quoting;

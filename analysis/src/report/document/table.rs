@@ -310,6 +310,15 @@ impl Cell {
         }
     }
 
+    /// A text whose numbers are quantities, such as `>3,010` or `after 1.2 s`. Programs get the text.
+    pub(crate) fn with_numbers(text: impl Into<String>) -> Self {
+        let text = text.into();
+        if !text.contains(|c: char| c.is_ascii_digit()) {
+            return Cell::Text(text);
+        }
+        Cell::phrase(text.clone(), Cell::Text(text), Vec::new())
+    }
+
     /// Returns the values that CSV has in extra columns, with their keys, for a cell in the column `key`.
     pub(crate) fn extra_values(&self, key: &str) -> Vec<(String, Cell)> {
         match self {
@@ -397,6 +406,7 @@ impl Cell {
             Cell::Marked(cell, _) | Cell::Doubted(cell, _) => cell.set_text(text),
             Cell::System(name, _) => text.clone_into(name),
             Cell::PartlyMarked { flag, .. } => *self = Cell::text(text).marked(*flag),
+            Cell::Phrase { .. } => *self = Cell::with_numbers(text),
             _ => *self = Cell::text(text),
         }
     }

@@ -32,7 +32,7 @@ impl Property {
         }
     }
 
-    /// Returns nothing if the configuration has no such setting.
+    /// A setting that the configuration lacks is unknown. So an open loop's rate does not stand for a closed loop too.
     fn values(self, group: &Group<'_>) -> Vec<Cell> {
         // An interrupted run is shorter than the others, and a recording may end at any time.
         let seconds = |of_run: fn(&Run) -> f64| {
@@ -42,7 +42,11 @@ impl Property {
                 .collect()
         };
         match self {
-            Property::Setting(key) => key.value(group).iter().map(Cell::setting).collect(),
+            Property::Setting(key) => vec![
+                key.value(group)
+                    .as_ref()
+                    .map_or(Cell::Unknown, Cell::setting),
+            ],
             Property::Trials => vec![Cell::count(group.runs.len() as u64)],
             Property::Duration => seconds(|run| run.config().duration_s),
             Property::WarmUp => seconds(|run| run.config().warmup_s),
@@ -74,7 +78,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     table.append_column(Column::text("row", ""), names);
     let of_trials = [Property::Trials, Property::Duration, Property::WarmUp];
     for property in Key::all().map(Property::Setting).chain(of_trials) {
-        if property.distinct_values(&groups).is_empty() {
+        if property.distinct_values(&groups) == [Cell::Unknown] {
             continue;
         }
         let cells = rows

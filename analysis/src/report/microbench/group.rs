@@ -281,7 +281,7 @@ fn change_cells(benchmark: &Benchmark) -> [Cell; 3] {
     let [value, low, high] = with_ends_apart_from(0.0, [value, ends.low, ends.high].map(percent));
     [
         Cell::Number(value),
-        Cell::text(format!("{low} to {high}")),
+        Cell::with_numbers(format!("{low} to {high}")),
         Cell::Interval(low, high),
     ]
 }

@@ -11,17 +11,6 @@ const MAX_DIGITS: usize = 14;
 /// Besides a space, these may stand next to a number in a phrase.
 const DELIMITERS: &str = " \u{a0}();/>≥–";
 
-impl Cell {
-    /// A text whose numbers are quantities, such as `>3,010` or `after 1.2 s`. Programs get the text.
-    pub(crate) fn with_numbers(text: impl Into<String>) -> Self {
-        let text = text.into();
-        if !text.contains(|c: char| c.is_ascii_digit()) {
-            return Cell::Text(text);
-        }
-        Cell::phrase(text.clone(), Cell::Text(text), Vec::new())
-    }
-}
-
 /// Returns a cell without its marks.
 pub(crate) fn latex(cell: &Cell) -> String {
     match cell {

@@ -86,7 +86,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 cells::workload(group),
                 Cell::text(op),
                 Cell::text(group.config().replicas.to_string()),
-                Cell::text(Setting::Rtt.amount(group.config())),
+                Cell::with_numbers(Setting::Rtt.amount(group.config())),
                 Cell::number(group.ok_per_s(op)),
             ];
             row.extend(cells::percentiles(group, op, &percentiles));

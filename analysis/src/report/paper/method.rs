@@ -197,7 +197,7 @@ fn shorten_environment(table: &mut Table, data: &Data) {
     table.rows.retain(|row| row[0] != Cell::text("started"));
     for row in &mut table.rows {
         if row[0].shown().starts_with("fdatasync") {
-            row[1] = Cell::text(&fdatasync);
+            row[1] = Cell::with_numbers(&fdatasync);
         }
     }
 }

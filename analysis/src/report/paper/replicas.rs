@@ -116,8 +116,9 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let is_unlimited = config.cpus().is_none();
         table.row(vec![
             cells::workload(group),
-            Cell::text(settings.join(", ")).only_if(context.is_sweep() && !settings.is_empty()),
-            Cell::text(Setting::Cpus.amount(config)).only_if(has_cpu_limits),
+            Cell::with_numbers(settings.join(", "))
+                .only_if(context.is_sweep() && !settings.is_empty()),
+            Cell::with_numbers(Setting::Cpus.amount(config)).only_if(has_cpu_limits),
             Cell::text(config.replicas.to_string()),
             Cell::count(config.clients as u64),
             rate,

@@ -137,7 +137,7 @@ pub(super) fn table(context: &Context<'_>, in_overview: &[&Group<'_>]) -> Option
         let settings = phrases::settings(context, group, &[Setting::Clients, Setting::Transport]);
         table.row(vec![
             cells::workload(group),
-            Cell::text(settings.join(", ")).only_if(!settings.is_empty()),
+            Cell::with_numbers(settings.join(", ")).only_if(!settings.is_empty()),
             Cell::text(phrases::transport(group)),
             Cell::text(row.replicas.to_string()),
             Cell::count(row.clients as u64),

@@ -77,19 +77,20 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let name = join_non_empty([row.workload.clone(), Setting::Variant.amount(row)], ", ");
         table.row(vec![
             Cell::text(&name),
-            Cell::text(listed(
+            Cell::with_numbers(listed(
                 loops.iter().map(|groups| load(context, groups)),
                 "or",
             )),
             Cell::text(transports.join(", ")),
             match same_workload.iter().find_map(|group| mix(context, group)) {
                 Some(_) if has_several_mixes => Cell::text("several read ratios"),
-                mix => mix.map_or(Cell::Unknown, Cell::Text),
+                mix => mix.map_or(Cell::Unknown, Cell::with_numbers),
             },
             span(sizes, all_digits).map_or(Cell::Unknown, |bytes| {
-                Cell::Text(format!("{size_prefix}{bytes} bytes"))
+                Cell::with_numbers(format!("{size_prefix}{bytes} bytes"))
             }),
-            warmup_s(same_workload).map_or(Cell::Unknown, |seconds| Cell::Text(seconds + " s")),
+            warmup_s(same_workload)
+                .map_or(Cell::Unknown, |seconds| Cell::with_numbers(seconds + " s")),
             users,
             rooms,
         ]);

@@ -317,7 +317,7 @@ fn ratio_note(selection: &Selection<'_>, reference: &str, shown: &[&Dimension]) 
 }
 
 /// Reduces a file name to what the names of LaTeX labels and macros can have.
-fn latex_name(file: &str) -> String {
+pub(crate) fn latex_name(file: &str) -> String {
     let words = file.split(|c: char| !c.is_ascii_alphanumeric());
     match join_non_empty(words.map(str::to_owned), "-") {
         name if name.is_empty() => "results".to_owned(),
@@ -330,7 +330,7 @@ fn flagged_cell(value: Cell, flags: &[Flag]) -> Cell {
     match value {
         _ if flags.contains(&Flag::BeyondTimeout) => Cell::BeyondTimeout,
         Cell::Number(bound) if flags.contains(&Flag::LowerBound) => {
-            Cell::text(format!("≥{}", bound.rounded_down()))
+            Cell::with_numbers(format!("≥{}", bound.rounded_down()))
         }
         // A dash cannot carry doubts.
         Cell::Unknown => value.with_marks(flags.to_vec()),

@@ -85,11 +85,11 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         ];
         for (aspect, value) in &group.settings {
             if aspects.contains(aspect) {
-                cells.push(Cell::text(value));
+                cells.push(Cell::with_numbers(value));
             }
         }
         if durations.len() > 1 {
-            cells.push(Cell::Text(duration_range(group)));
+            cells.push(Cell::with_numbers(duration_range(group)));
         }
         if trial_counts.len() > 1 {
             cells.push(Cell::text(group.runs.len().to_string()));
@@ -191,7 +191,8 @@ pub(super) fn environment(data: &Data) -> Table {
         "fdatasync was measured before the first run."
     });
     let mut table = Table::new(TableId::Environment, caption, &columns);
-    let machine = ENVIRONMENT.map(|(name, value)| (name, Cell::Text(by_directory(data, value))));
+    let machine =
+        ENVIRONMENT.map(|(name, value)| (name, Cell::with_numbers(by_directory(data, value))));
     let compiler = by_directory(data, |environment| environment.rustc.clone());
     let build = [
         ("telegraft", versions(data)),

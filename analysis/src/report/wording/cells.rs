@@ -283,7 +283,7 @@ pub(crate) fn measurement(measured: &Measurement) -> [Cell; 2] {
 }
 
 fn lower_bound(number: Number) -> Cell {
-    Cell::text(format!(">{}", number.rounded_down()))
+    Cell::with_numbers(format!(">{}", number.rounded_down()))
 }
 
 /// Returns the mean and the range of the trials' values. A lower bound has no range.

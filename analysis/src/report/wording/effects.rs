@@ -247,7 +247,9 @@ impl Comparison {
 
     fn change_cell(&self) -> Cell {
         let [shown, unmarked] = [MARK, ""].map(|mark| self.labels_with(mark).join(" → "));
-        if shown == unmarked {
+        if shown == unmarked && self.curve.is_numeric {
+            Cell::with_numbers(unmarked)
+        } else if shown == unmarked {
             Cell::Text(unmarked)
         } else {
             Cell::PartlyMarked {

@@ -86,12 +86,12 @@ pub(crate) fn table(data: &Data) -> Table {
                         _ => format!("{}/{}{file}", source.name, host.name),
                     }),
                     Cell::text(describe_cpu(&host.environment)),
-                    Cell::text(memory(&host.environment)),
+                    Cell::with_numbers(memory(&host.environment)),
                     Cell::text(&host.environment.file_system),
                     Cell::number(Some(fdatasync_ms(host))),
                     Cell::number(from_generator.map(|us| us / 1e3)),
                     Cell::number(round_trips_ms(host).reduce(f64::max)),
-                    Cell::text(to_others.collect::<Vec<_>>().join(", ")),
+                    Cell::with_numbers(to_others.collect::<Vec<_>>().join(", ")),
                     Cell::text(host.address.to_string()),
                 ]);
             }

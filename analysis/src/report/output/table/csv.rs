@@ -109,8 +109,8 @@ fn fields(column: &Column, cell: &Cell) -> Vec<String> {
         // Both bounds have the same text.
         (ColumnKind::Interval, cell) => vec![field(cell), field(cell)],
         // A lower bound keeps its sign.
-        (ColumnKind::Number, Cell::Text(bound)) if bound.starts_with(['>', '≥']) => {
-            vec![bound.replace(',', "")]
+        (ColumnKind::Number, bound) if bound.shown().starts_with(['>', '≥']) => {
+            vec![bound.shown().replace(',', "")]
         }
         (ColumnKind::Text | ColumnKind::Number, cell) => vec![field(cell)],
     }

@@ -11,13 +11,16 @@
 //! | `spelling.rs` | words and numbers as letters |
 //! | `lookup.rs`, `lookup.tex` | the cells of all tables, for `\TelegraftValue` |
 //! | `own_table.rs` | the same for one table of `telegraft table` |
+//! | `string_pool.rs` | which macros a very large file omits |
 //! | `preamble.tex` | the commands for the errors |
 
 mod lookup;
 mod names;
+mod own_table;
 mod quantities;
 mod scope;
 mod spelling;
+mod string_pool;
 
 use std::collections::HashSet;
 use std::fmt::Write as _;
@@ -25,9 +28,11 @@ use std::fmt::Write as _;
 use lookup::Lookup;
 pub(crate) use lookup::{KeyedReport, key_comments};
 use names::Varying;
+pub(crate) use own_table::own_table_file;
 use quantities::Block;
 use scope::{Scope, ValueId};
 pub(crate) use spelling::camel_case;
+use string_pool::Line;
 use telegraft_formats::results::RunLine;
 
 use crate::prose::text_if;
@@ -39,8 +44,19 @@ use crate::report::sections::finding::Finding;
 
 const PREAMBLE: &str = include_str!("preamble.tex");
 
+const ERRORS_HEADING: &str = "These names fit several values or lack a confidence interval, so LaTeX reports their use as an error.";
+
 /// The most macros that an error lists.
 const MAX_LISTED: usize = 12;
+
+/// The content of `values.tex`.
+#[derive(Debug, Default)]
+pub(crate) struct ValuesFile {
+    /// Empty if there are no numbers.
+    pub(crate) text: String,
+    /// What its author must know.
+    pub(crate) notes: Vec<String>,
+}
 
 /// The values of one experiment.
 pub(crate) struct Values<'a> {
@@ -90,12 +106,20 @@ impl<'a> Values<'a> {
     }
 }
 
-/// Returns the content of `values.tex`; empty if there are no numbers. `whole` has all results.
 pub(crate) fn file(
     whole: &Context<'_>,
     experiments: &[Values<'_>],
     reports: &[KeyedReport<'_>],
 ) -> String {
+    file_with_notes(whole, experiments, reports).text
+}
+
+/// `whole` has all results.
+pub(crate) fn file_with_notes(
+    whole: &Context<'_>,
+    experiments: &[Values<'_>],
+    reports: &[KeyedReport<'_>],
+) -> ValuesFile {
     let mut writer = Writer::default();
     // For each block of all experiments, the prefixed macro of each of its values.
     let mut prefixed: Vec<Vec<Option<String>>> = Vec::new();
@@ -122,27 +146,27 @@ pub(crate) fn file(
         own.cloned().unwrap_or_else(|| scope.best_macro(id))
     });
 
-    let errors = text_if(
-        !writer.errors.is_empty(),
-        "\n% These names fit several values or lack a confidence interval, so LaTeX reports their use as an error.\n",
-    );
-    text_if(
-        !writer.definitions.is_empty() || !writer.errors.is_empty(),
-        [
-            PREAMBLE,
-            &writer.definitions,
-            &errors,
-            &writer.errors,
-            &Lookup::of_reports(reports).text,
-        ]
-        .concat(),
-    )
+    let mut lines = writer.definitions;
+    if !writer.errors.is_empty() {
+        lines.push(heading(ERRORS_HEADING));
+        lines.extend(writer.errors);
+    }
+    if lines.is_empty() {
+        return ValuesFile::default();
+    }
+    let lookup = Lookup::of_reports(reports);
+    let notes = string_pool::fit(&mut lines, lookup.name_bytes);
+    let mut text = PREAMBLE.to_owned();
+    text.extend(notes.iter().map(|note| heading(note).text));
+    text.extend(lines.into_iter().map(|line| line.text));
+    text += &lookup.text;
+    ValuesFile { text, notes }
 }
 
 #[derive(Default)]
 struct Writer {
-    definitions: String,
-    errors: String,
+    definitions: Vec<Line>,
+    errors: Vec<Line>,
     /// TeX allows only one definition of each.
     names: HashSet<String>,
 }
@@ -157,7 +181,7 @@ impl Writer {
                 (best((at, nth))? == format!("{prefix}{name}")).then_some(name)
             });
             names.extend(recommended);
-            let mut definitions = String::new();
+            let mut definitions = Vec::new();
             for name in names {
                 let fits = scope.fits(&name);
                 // A built-in suite keeps the name, and its own block defines it.
@@ -168,25 +192,39 @@ impl Writer {
                 if self.names.contains(&name) {
                     continue;
                 }
+                let is_dispensable = fits.iter().all(|id| scope.value(*id).is_dispensable());
+                let line = |text| Line {
+                    text,
+                    name_bytes: name.len(),
+                    is_dispensable,
+                };
                 let mut known = fits.to_vec();
                 known.retain(|id| scope.value(*id).cell != Cell::Unknown);
                 if known.is_empty() {
                     if name.ends_with("Interval") {
-                        let _ = writeln!(self.errors, "\\TelegraftNoInterval{{\\{name}}}");
+                        self.errors
+                            .push(line(format!("\\TelegraftNoInterval{{\\{name}}}\n")));
                     }
                 } else if let [only] = fits {
-                    definitions += &definition(&name, scope.value(*only));
+                    definitions.push(line(definition(&name, scope.value(*only))));
                 } else {
                     let alternatives: Vec<String> = known.into_iter().filter_map(&best).collect();
-                    self.errors += &error(&name, &alternatives);
+                    self.errors.push(line(error(&name, &alternatives)));
                 }
                 self.names.insert(name);
             }
             if !definitions.is_empty() {
-                let title = one_line(&block.title);
-                let _ = write!(self.definitions, "\n% {title}\n{definitions}");
+                self.definitions.push(heading(&one_line(&block.title)));
+                self.definitions.extend(definitions);
             }
         }
+    }
+}
+
+fn heading(title: &str) -> Line {
+    Line {
+        text: format!("\n% {title}\n"),
+        ..Line::default()
     }
 }
 

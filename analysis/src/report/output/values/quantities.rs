@@ -63,6 +63,11 @@ impl Value {
         }
     }
 
+    /// Whether a very large file may omit its macros.
+    pub(super) fn is_dispensable(&self) -> bool {
+        !self.is_quoted && self.ending.contains("InsteadOf")
+    }
+
     fn quoted(self) -> Value {
         Value {
             is_quoted: true,

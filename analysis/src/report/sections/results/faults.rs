@@ -107,7 +107,7 @@ pub(crate) fn faults_table(context: &Context<'_>) -> Table {
 
 fn faults_caption(rows: &[Vec<Cell>]) -> String {
     let is_bound = |(column, cell): (&Column, &Cell)| {
-        column.kind == ColumnKind::Number && matches!(cell, Cell::Text(_))
+        column.kind == ColumnKind::Number && matches!(cell, Cell::Phrase { .. })
     };
     let has_bounds = rows
         .iter()

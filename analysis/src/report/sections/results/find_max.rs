@@ -224,7 +224,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                     (true, true) => Cell::text("yes"),
                     (true, false) => Cell::text("no"),
                 },
-                Cell::text(&probe.why),
+                Cell::with_numbers(&probe.why),
             ]);
             table.row(row);
         }

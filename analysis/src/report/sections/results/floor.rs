@@ -150,7 +150,7 @@ fn shortlist<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
 pub(crate) fn short_table(context: &Context<'_>) -> Table {
     table_of(context, shortlist(context), |group| {
         let words = cluster_and_load(context, group, Setting::Clients);
-        cells::marked_for(Cell::text(words.join(", ")), group)
+        cells::marked_for(Cell::with_numbers(words.join(", ")), group)
     })
 }
 

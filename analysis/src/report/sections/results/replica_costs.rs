@@ -97,7 +97,7 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
             Some(change_cell(comparison).with_doubts(cells::doubts(&[base, group])))
         };
         let values = sizes.iter().map(cell);
-        let mut row = vec![Cell::text(&name)];
+        let mut row = vec![Cell::with_numbers(&name)];
         row.extend(values.map(|value| value.unwrap_or(Cell::Unknown)));
         table.showing(notes::shown(&[metric], &groups)).row(row);
         for same_trials in compared_values.chunk_by(|(trials, _), (next, _)| trials == next) {
@@ -149,7 +149,9 @@ fn change(comparison: Difference) -> String {
 
 /// Returns a [`change`] for a table that only readers get.
 pub(crate) fn change_text(comparison: Option<Difference>) -> Cell {
-    comparison.map(change).map_or(Cell::Unknown, Cell::Text)
+    comparison
+        .map(change)
+        .map_or(Cell::Unknown, Cell::with_numbers)
 }
 
 /// Names the workload, and what else tells the row from those of the main table.

@@ -116,7 +116,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     for pair in pairs {
         for op in pair.group.operations() {
             let mut cells = cells::names(pair.base, op);
-            cells.push(Cell::text(&pair.id).with_doubts(cells::doubts(&[pair.group])));
+            cells.push(Cell::with_numbers(&pair.id).with_doubts(cells::doubts(&[pair.group])));
             cells.extend(ratio_cells(pair.group, pair.base, op));
             table.about(&[pair.group, pair.base]).row(cells);
         }

@@ -172,7 +172,7 @@ impl Row {
     /// Returns the cell of the column `interrupted`.
     pub(crate) fn interruption(&self) -> Cell {
         let after = |run: &Interrupted| {
-            Cell::text(format!("after {:.1} s", run.seconds)).marked(Flag::Explained)
+            Cell::with_numbers(format!("after {:.1} s", run.seconds)).marked(Flag::Explained)
         };
         self.interrupted.as_ref().map_or(Cell::Unknown, after)
     }

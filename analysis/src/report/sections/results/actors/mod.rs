@@ -227,7 +227,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             match settings(group).join(", ") {
                 _ if !has_settings => Cell::Unknown,
                 none if none.is_empty() => Cell::text("defaults"),
-                some => Cell::Text(some),
+                some => Cell::with_numbers(some),
             },
             rate,
             Cell::number(value_over_trials(group, DEPTH)),
