@@ -15,7 +15,7 @@ use crate::lists::distinct;
 use crate::number::{all_digits, sig3, signed_percent};
 use crate::prose::{listed, text_if};
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, ShortNote, Table, TableId, Text};
 use crate::report::wording::cells;
 use crate::report::wording::notes;
 use crate::report::wording::phrases::ACROSS_DIRECTORIES;
@@ -97,7 +97,7 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
             Some(change_cell(comparison).with_doubts(cells::doubts(&[base, group])))
         };
         let values = sizes.iter().map(cell);
-        let mut row = vec![Cell::text(&name)];
+        let mut row = vec![Cell::with_numbers(&name)];
         row.extend(values.map(|value| value.unwrap_or(Cell::Unknown)));
         table.showing(notes::shown(&[metric], &groups)).row(row);
         for same_trials in compared_values.chunk_by(|(trials, _), (next, _)| trials == next) {
@@ -113,9 +113,10 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
         format!(" Some changes are {ACROSS_DIRECTORIES}."),
     );
     let ranges = text_if(has_ranges, RANGES_NOTE);
+    let note = format!("{NOTE}{ranges}.{unpaired}");
     table
         .notes
-        .insert(0, Text::plain(format!("{NOTE}{ranges}.{unpaired}")));
+        .insert(0, Text::plain(&note).printed_as([ShortNote::Caveat(note)]));
     (table, method_notes)
 }
 
@@ -148,7 +149,9 @@ fn change(comparison: Difference) -> String {
 
 /// Returns a [`change`] for a table that only readers get.
 pub(crate) fn change_text(comparison: Option<Difference>) -> Cell {
-    comparison.map(change).map_or(Cell::Unknown, Cell::Text)
+    comparison
+        .map(change)
+        .map_or(Cell::Unknown, Cell::with_numbers)
 }
 
 /// Names the workload, and what else tells the row from those of the main table.
