@@ -25,6 +25,10 @@ impl Subject {
     pub(crate) fn is_program(&self) -> bool {
         matches!(self, Subject::Program(_))
     }
+
+    pub(crate) fn is_peer(&self) -> bool {
+        matches!(self, Subject::Peer(_))
+    }
 }
 
 /// Whether the system stores nothing. It measures the machine, HTTP and the load generator.

@@ -13,6 +13,7 @@ use telegraft_analysis::write_up::{Problem, WriteUpError, write_up};
 use telegraft_test_support::set_cells;
 
 use super::experiments::{Edit, delays, names, results, set_size, sizes};
+use super::outline::systems::{measured_by, stress_run};
 use super::outline::{arguments, json, macros, report};
 use super::revising::{Project, set_clients};
 
@@ -130,6 +131,34 @@ fn an_experiment_shows_the_same_alone_and_among_others_in_any_order() {
         row.ok = 3_720;
     };
     results(root, "single", &[single]);
+    let program = results(
+        root,
+        "program",
+        &[|row| set_size(row, 7), |row| set_size(row, 9)],
+    );
+    measured_by(&program, "mine", 3);
+    let peer = results(
+        root,
+        "peer",
+        &[|row| set_clients(row, 5), |row| set_clients(row, 6)],
+    );
+    measured_by(&peer, "nats", 4);
+    // These are not checked, and must change no other experiment. Only `base` shares a configuration with etcd.
+    measured_by(&sizes(root, "rival"), "rival", 5);
+    let other_load: Edit = |row| row.workload = "other".to_owned();
+    results(root, "base", &[other_load]);
+    measured_by(&results(root, "etcd", &[other_load]), "etcd", 6);
+    stress_run(root, "our-stress", "stress/five", "telegraft", 7);
+    stress_run(root, "my-stress", "stress/violated", "mine", 8);
+    stress_run(root, "rival-stress", "stress/five", "rival", 9);
+    let bystanders = vec![
+        "rival",
+        "base",
+        "etcd",
+        "our-stress",
+        "my-stress",
+        "rival-stress",
+    ];
     let main = "summary/write-heavy/3/ops_per_s";
     let experiments = [
         ("sizes", "sizes", "ExperimentSizes", "results/3/ops_per_s"),
@@ -139,6 +168,13 @@ fn an_experiment_shows_the_same_alone_and_among_others_in_any_order() {
             "ExperimentDelays",
             "results/20/ops_per_s",
         ),
+        (
+            "program",
+            "program",
+            "ExperimentProgram",
+            "results/7/ops_per_s",
+        ),
+        ("peer", "peer", "ExperimentPeer", "results/5/ops_per_s"),
         ("final=a", "final", "ExperimentFinal", main),
         ("larger=b", "larger", "ExperimentLarger", main),
         ("busy=one", "busy", "ExperimentBusy", main),
@@ -169,8 +205,13 @@ fn an_experiment_shows_the_same_alone_and_among_others_in_any_order() {
         rng_seed: proptest::test_runner::RngSeed::Fixed(7),
         ..ProptestConfig::default()
     };
-    proptest!(config, |(chosen in subsequence(experiments.to_vec(), 2..=5).prop_shuffle())| {
-        let words: Vec<&str> = chosen.iter().map(|one| one.argument).collect();
+    let arguments_of = (
+        subsequence(experiments.map(|one| one.argument).to_vec(), 2..=5),
+        subsequence(bystanders, 1..=4),
+    );
+    let lines = arguments_of.prop_map(|(chosen, others)| [chosen, others].concat());
+    proptest!(config, |(words in lines.prop_shuffle())| {
+        let chosen = experiments.iter().filter(|one| words.contains(&one.argument));
         let line = words.join(" ");
         report(root, &line).write(&out).unwrap();
         write_paper(&arguments(root, &line), &[], &project.out()).unwrap();

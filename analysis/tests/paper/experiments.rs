@@ -211,7 +211,7 @@ fn the_exam_keeps_its_sections_beside_another_experiment() {
 }
 
 #[test]
-fn a_sweep_of_telegraft_is_no_experiment_of_a_users_program() {
+fn a_sweep_of_telegraft_beside_a_users_program_names_its_system() {
     let dir = tempfile::tempdir().unwrap();
     let edits: [Edit; 2] = [
         |row| program_variant("mine", 1, 465, 1.0)(row),
@@ -221,8 +221,8 @@ fn a_sweep_of_telegraft_is_no_experiment_of_a_users_program() {
         delays(dir.path(), "telegraft"),
         results(dir.path(), "own", &edits),
     ]);
-    assert_eq!(names(&files), ["own"]);
-    assert!(!files["abstract.tex"].contains("RTT"));
+    assert_eq!(names(&files), ["telegraft", "own"]);
+    assert!(files["abstract.tex"].contains("For Telegraft:"));
     assert!(files["experiment-own.tex"].contains("from 1,370 to"));
 }
 

@@ -1,5 +1,7 @@
 //! A report and a paper of several experiments show each one's own numbers.
 
+pub(super) mod systems;
+
 use std::assert_matches;
 use std::collections::BTreeMap;
 use std::fs;

@@ -10,7 +10,9 @@ use telegraft_analysis::report::{Question, Summary};
 use telegraft_analysis::stats::NOISE;
 use telegraft_formats::systems::{Promise, Promises};
 
+use super::experiments::{results, sizes};
 use super::load;
+use super::outline::systems::measured_by;
 use crate::data;
 use crate::fixtures::{Variant, sweep};
 
@@ -109,7 +111,8 @@ fn assert_same_paper(alone: &[PathBuf], together: &[PathBuf]) {
                 .lines()
                 // The cells are those of the report, under each experiment's NAME.
                 .filter(|line| {
-                    !line.starts_with("\\TelegraftTable") && !line.starts_with("\\TelegraftRow")
+                    let of_cells = ["\\TelegraftTable", "\\TelegraftRow", "\\TelegraftReserve{"];
+                    !of_cells.iter().any(|command| line.starts_with(command))
                 })
                 .for_each(|line| assert!(together[name].contains(line), "{line}")),
             _ => assert_eq!(*text, together[name].replace(&prefix, ""), "{name}"),
@@ -121,10 +124,9 @@ fn assert_same_paper(alone: &[PathBuf], together: &[PathBuf]) {
 fn results_of_other_systems_change_no_value_or_verdict_of_the_subject() {
     let dir = tempfile::tempdir().unwrap();
     let mine = program_results(dir.path(), "own", "mine", &[(1, 930), (3, 465)]);
-    let yours = program_results(dir.path(), "other", "yours", &[(3, 93), (5, 93)]);
+    let yours = program_results(dir.path(), "other", "yours", &[(1, 93), (3, 93)]);
     add_situation(&yours, "yours", "passed");
-    // Only Telegraft has a stress run, a failover, reads and a ceiling.
-    let telegraft = data("well");
+    let telegraft = sizes(dir.path(), "telegraft");
     let stressed = data("stress/five");
     let answers = |paths: &[PathBuf]| {
         let mut summary = summary(paths);
@@ -135,14 +137,15 @@ fn results_of_other_systems_change_no_value_or_verdict_of_the_subject() {
     };
     let alone = [mine.clone()];
     for paths in [
-        [&mine, &telegraft, &stressed, &yours],
-        [&stressed, &telegraft, &mine, &yours],
+        [&stressed, &mine, &telegraft, &yours],
+        [&stressed, &yours, &telegraft, &mine],
     ] {
         let paths = paths.map(PathBuf::clone);
         assert_same_paper(&alone, &paths);
-        assert_eq!(answers(&alone), answers(&paths));
+        assert_eq!(answers(&alone), answers(&paths[1..]));
     }
-    let paths = [yours, mine];
+    measured_by(&yours, "yours", 9);
+    let paths = [mine, yours];
     assert!(summary(&paths).notes.concat().contains("are about yours"));
     assert!(summary(&paths).verdict.contains("audited runs of yours"));
     assert!(paper(&paths)["systems-answer.tex"].contains("mine reaches 1,370"));
@@ -152,14 +155,14 @@ fn results_of_other_systems_change_no_value_or_verdict_of_the_subject() {
 fn a_peer_changes_nothing_in_the_paper_on_telegraft() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [
-        data("stress/five"),
         program_results(dir.path(), "peer", "etcd", &[(3, 930)]),
+        results(dir.path(), "own", &[|_| {}]),
     ];
-    assert_same_paper(&paths[..1], &paths);
+    assert_same_paper(&paths[1..], &paths);
 }
 
 #[test]
-fn the_violation_of_another_system_is_named_in_the_report_and_not_in_the_paper() {
+fn the_violation_of_another_system_changes_no_verdict_on_the_subject() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [
         program_results(dir.path(), "own", "mine", &[(3, 930)]),
@@ -171,6 +174,7 @@ fn the_violation_of_another_system_is_named_in_the_report_and_not_in_the_paper()
     let suffix = together.verdict.strip_prefix(&alone.verdict).unwrap();
     assert!(suffix.contains("telegraft, failed"), "{suffix}");
     assert_eq!(together.consistent, Some(false));
+    assert!(paper(&paths)["systems-answer.tex"].contains("telegraft was checked separately"));
     let written = crate::write_default_paper(&paths, &dir.path().join("paper")).unwrap();
     assert!(written.left_out.concat().contains("telegraft, failed"));
 }

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::report::Question;
+use telegraft_test_support::set_cells;
 
 use super::subject::{paper, program_results, program_variant, summary};
 use crate::fixtures::{Variant, sweep};
@@ -52,6 +53,9 @@ fn versions_are_compared_by_their_interleaved_trials() {
         program_results(dir.path(), "exam", "old", &[(3, 930)]),
         versions(dir.path()),
     ];
+    set_cells(&paths[0].join("runs.csv"), "suite", "exam", |row, _| {
+        row > 1
+    });
     let text = crate::printed(&crate::default_draft(&paths).unwrap());
     assert!(
         text.contains("directory") && text.contains("  versions  "),

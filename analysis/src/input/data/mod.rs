@@ -55,9 +55,9 @@ pub(crate) struct Data {
     pub(crate) changed_setup_files: Vec<String>,
     /// The system that the report's findings are about.
     pub(crate) subject: Subject,
-    /// The subject's results alone, if it is a user's program beside other systems, or in several
+    /// The subject's results alone, if a user's program is among several systems, or in several
     /// directories.
-    pub(crate) program_data: Option<Box<Data>>,
+    pub(crate) subject_data: Option<Box<Data>>,
     /// The first `runs.csv` that is not empty but has no readable run.
     pub(crate) unreadable: Option<Problem>,
     /// The experiments that the user has named, with the canonical paths of their directories.
@@ -171,13 +171,13 @@ impl Data {
     /// Sets the `chosen` percentiles, or else those of the first suite that names some. If the
     /// subject is a user's program, only its suites are searched.
     pub(crate) fn with_percentiles(mut self, chosen: &[Percentile]) -> Data {
-        let mut sources = self.program_data.as_deref().unwrap_or(&self).sources.iter();
+        let mut sources = self.subject_data.as_deref().unwrap_or(&self).sources.iter();
         match sources.find_map(|source| percentiles_of(source.suite.as_deref()?)) {
             Some(from_suite) if chosen.is_empty() => self.percentiles.extend(from_suite),
             _ => self.percentiles.extend(chosen),
         }
-        if let Some(program) = &mut self.program_data {
-            program.percentiles.clone_from(&self.percentiles);
+        if let Some(subject) = &mut self.subject_data {
+            subject.percentiles.clone_from(&self.percentiles);
         }
         self
     }
@@ -202,7 +202,7 @@ impl Data {
             problems: self.problems.clone(),
             changed_setup_files: self.changed_setup_files.clone(),
             subject: self.subject.clone(),
-            program_data: self.program_data.clone(),
+            subject_data: self.subject_data.clone(),
             unreadable: self.unreadable.clone(),
             named: self.named.clone(),
         }

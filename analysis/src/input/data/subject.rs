@@ -1,6 +1,7 @@
 //! Chooses the subject, which is the system that a report's findings are about, and separates its
 //! results from the others.
 
+use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use telegraft_formats::results::OrOther;
@@ -46,24 +47,50 @@ impl Data {
         }
     }
 
-    /// Chooses the subject. A user's program comes before all other systems, and then the system
-    /// of an exam. Apart from that, the first directory decides.
-    pub(in crate::input) fn choose_subject(&mut self) {
-        let systems = self.systems();
-        let preferred = systems.iter().min_by_key(|(source, name)| {
-            let subject = self.subject_named(name);
-            let listed = &self.sources[*source].systems;
-            let position_in_suite = listed.iter().position(|other| other == name);
+    /// Returns each tested system with its directory, beginning with the subject. Users' programs come
+    /// first: that of an exam, or else that of the newest directory, and there the one named last.
+    /// Telegraft follows, and then the other systems by name. The order of the directories has no say.
+    pub(crate) fn ranked_systems(&self) -> Vec<(usize, Subject)> {
+        let systems = self.systems().into_iter();
+        let mut ranked: Vec<(usize, Subject)> = systems
+            .map(|(source, name)| (source, self.subject_named(name)))
+            .collect();
+        ranked.sort_by_cached_key(|(source, subject)| {
+            let as_program = subject.is_program().then(|| {
+                let mut listed = self.sources[*source].systems.iter();
+                (
+                    self.built_in_suite_in(*source) == Some(BuiltInSuite::Exam),
+                    self.time_of(*source),
+                    listed.position(|name| name == subject.name()),
+                )
+            });
             (
-                !subject.is_program(),
-                self.built_in_suite_in(*source) != Some(BuiltInSuite::Exam),
-                *source,
-                subject != Subject::Telegraft,
-                position_in_suite,
+                Reverse(as_program),
+                *subject != Subject::Telegraft,
+                subject.name().to_owned(),
             )
         });
-        if let Some(&(_, name)) = preferred {
-            self.set_subject(self.subject_named(name));
+        ranked
+    }
+
+    /// Returns when a directory was measured, if it records that.
+    fn time_of(&self, source: usize) -> Option<&String> {
+        let starts = self.runs_in(source).map(|run| &run.config().started_at);
+        let mut situations = self.situations.iter();
+        starts
+            .min()
+            .or_else(|| Some(&self.sources[source].environment.as_ref()?.started_at))
+            .or_else(|| {
+                situations
+                    .find(|one| one.source == source)?
+                    .ended_at
+                    .as_ref()
+            })
+    }
+
+    pub(in crate::input) fn choose_subject(&mut self) {
+        if let Some((_, subject)) = self.ranked_systems().into_iter().next() {
+            self.set_subject(subject);
         }
     }
 
@@ -71,20 +98,30 @@ impl Data {
         let systems = self.systems();
         let name = subject.name();
         let directories = systems.iter().filter(|(_, system)| *system == name).count();
+        let mut others = distinct(systems.iter().map(|(_, system)| *system));
+        others.retain(|other| *other != name);
+        let has_other_program = others
+            .iter()
+            .any(|other| self.subject_named(other).is_program());
         let mut notes = Vec::new();
-        if directories < systems.len() {
-            notes.push(format!("The verdict and the findings are about {name}, the first of your programs in these results."));
+        if subject.is_program() && !others.is_empty() {
+            let which = if has_other_program {
+                "one"
+            } else {
+                "the first"
+            };
+            notes.push(format!("The verdict and the findings are about {name}, {which} of your programs in these results."));
         }
-        if directories > 1 {
+        if subject.is_program() && directories > 1 {
             notes.push(format!("The code of {name} may have changed, so its directories are not pooled. If several have the same experiment, the newest finished one counts, unless it is a draft. Violations are reported from all directories."));
         }
         self.subject = subject;
-        self.program_data = None;
-        if self.subject.is_program() && !notes.is_empty() {
+        self.subject_data = None;
+        if has_other_program || !notes.is_empty() {
             self.unused.extend(notes);
             let selected = self.of_system(&self.subject);
             self.unused.clone_from(&selected.unused);
-            self.program_data = Some(Box::new(selected));
+            self.subject_data = Some(Box::new(selected));
         }
     }
 
@@ -107,7 +144,7 @@ impl Data {
         let systems = self.systems();
         let mut selected = self.clone();
         selected.subject = subject.clone();
-        selected.program_data = None;
+        selected.subject_data = None;
         // The null system runs Telegraft's server, so it is no upper bound for another system.
         let is_ceiling = |run: &Run| is_null_system(run.config()) && *subject == Subject::Telegraft;
         selected

@@ -86,9 +86,15 @@ impl Directories {
 
     /// Returns the directories at these [`Source::position`]s, as if no other had been read.
     pub(crate) fn select(&self, positions: impl Iterator<Item = usize>) -> Directories {
+        let all: Vec<Directory> = positions.map(|at| self.all[at].clone()).collect();
+        let is_whole = all.len() == self.all.len();
         Directories {
-            all: positions.map(|at| self.all[at].clone()).collect(),
-            skipped: Vec::new(),
+            all,
+            skipped: if is_whole {
+                self.skipped.clone()
+            } else {
+                Vec::new()
+            },
             choose_drawn: self.choose_drawn,
         }
     }

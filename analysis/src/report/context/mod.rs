@@ -31,12 +31,14 @@ pub(crate) struct Context<'a> {
     /// What tells the configurations of a sweep apart.
     pub(crate) distinctions: Distinctions,
     pub(crate) design: Design,
+    /// These results beside those of other experiments, which only the section on other systems shows.
+    pub(crate) comparison: Option<Box<Context<'a>>>,
     /// See [`Self::of_experiment`].
     is_one_experiment: bool,
     /// Pairs of a workload's name and a load or derived setting that varies within that workload.
     varied_loads: Vec<(&'a str, Setting)>,
-    /// The context of [`Data::program_data`].
-    program_context: Option<Box<Context<'a>>>,
+    /// The context of [`Data::subject_data`].
+    subject_context: Option<Box<Context<'a>>>,
 }
 
 impl<'a> Context<'a> {
@@ -68,13 +70,14 @@ impl<'a> Context<'a> {
             varied: varied(data, &groups),
             groups,
             design: Design::Single,
+            comparison: None,
             is_one_experiment,
             varied_loads,
-            program_context: None,
+            subject_context: None,
         };
         context.design = Design::of(&context);
-        if let Some(program_data) = &data.program_data {
-            context.program_context = Some(Box::new(context.part(program_data)));
+        if let Some(subject_data) = &data.subject_data {
+            context.subject_context = Some(Box::new(context.part(subject_data)));
         }
         for at in 0..context.groups.len() {
             // A stress run has no default to differ from.
@@ -99,7 +102,7 @@ impl<'a> Context<'a> {
     /// Returns the results on which answers and verdicts are based. If a user's program was
     /// measured, the other systems are excluded.
     pub(crate) fn subject_only(&self) -> &Context<'a> {
-        self.program_context.as_deref().unwrap_or(self)
+        self.subject_context.as_deref().unwrap_or(self)
     }
 
     /// Whether a group measured the system that the answers are about.

@@ -4,10 +4,10 @@
 use std::path::PathBuf;
 
 use super::guess::guess;
+use super::systems::Systems;
 use crate::input::arguments::NamedPaths;
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::input::system::{Subject, is_null_system};
 use crate::lists::{distinct, grouped_by};
 
 /// The directories of one experiment.
@@ -23,37 +23,70 @@ pub(crate) struct Experiment {
     has_new_directory: bool,
 }
 
-impl Data {
-    /// Returns the experiments, in the order of the command line. ⚠ A directory with only other
-    /// systems is in none unless the user named it, so that its results never read as the subject's.
-    pub(crate) fn experiments(&self) -> Vec<Experiment> {
-        let mut experiments = self.named_experiments();
-        let is_named = |at: &usize| {
-            let mut named = experiments.iter();
-            named.any(|experiment| experiment.directories.contains(at))
+/// Returns the experiments, in the order of the command line. A directory with benchmarks that is in
+/// none of them is compared with one.
+pub(super) fn experiments(systems: &Systems<'_>) -> Vec<Experiment> {
+    let data = systems.data;
+    let mut experiments = data.named_experiments();
+    let is_named = |at: &usize| {
+        let mut named = experiments.iter();
+        named.any(|experiment| experiment.directories.contains(at))
+    };
+    let unnamed = (0..data.sources.len()).filter(|at| !is_named(at) && data.has_benchmarks(*at));
+    let mut by_subject = grouped_by(unnamed, |at| systems.subject(&[*at]).name());
+    by_subject.sort_by_key(|directories| systems.rank(systems.subject(directories)));
+    for mut directories in by_subject {
+        let subject = systems.subject(&directories);
+        let has_partner = |at: usize| {
+            let mut partners = experiments.iter().map(|one| &one.directories);
+            partners.any(|partner| {
+                systems.subject(partner) != subject && systems.shared(&[at], partner) > 0
+            })
         };
-        let unnamed: Vec<usize> = (0..self.sources.len())
-            .filter(|at| !is_named(at) && self.has_benchmarks(*at))
-            .filter(|at| !self.has_only_other_systems(self.merged_into(*at)))
-            .collect();
-        for directories in guess(self, &unnamed) {
+        if subject.is_peer() {
+            directories.retain(|at| !has_partner(*at));
+        }
+        for directories in guess(data, &directories) {
             experiments.push(Experiment {
                 name: None,
-                position: self.first_position(&directories),
+                position: data.first_position(&directories),
                 has_new_directory: true,
                 directories,
             });
         }
-        experiments.sort_by_key(|experiment| (experiment.position, !experiment.has_new_directory));
-        experiments
     }
-
-    /// Returns the directories that have only the subject's stress runs and situations. They are no experiment.
-    pub(crate) fn consistency_tests(&self) -> Vec<usize> {
-        let is_test = |at: &usize| !self.has_benchmarks(*at) && !self.has_only_other_systems(*at);
-        (0..self.sources.len()).filter(is_test).collect()
+    if let Some(comparison) = single_comparison(systems, &experiments) {
+        return vec![comparison.clone()];
     }
+    experiments.sort_by_key(|experiment| (experiment.position, !experiment.has_new_directory));
+    experiments
+}
 
+/// Returns an experiment if all others only repeat it with other systems. One report then compares them.
+fn single_comparison<'e>(
+    systems: &Systems<'_>,
+    experiments: &'e [Experiment],
+) -> Option<&'e Experiment> {
+    let subject = |experiment: &Experiment| systems.subject(&experiment.directories);
+    let all = || experiments.iter().enumerate();
+    let (first_index, first) = all().min_by_key(|(_, one)| systems.rank(subject(one)))?;
+    let mut others = all().filter(|(at, _)| *at != first_index);
+    let repeats = |other: &Experiment| {
+        other.name.is_none()
+            && subject(other) != subject(first)
+            && systems.have_same_configurations(&first.directories, &other.directories)
+    };
+    others.all(|(_, other)| repeats(other)).then_some(first)
+}
+
+/// Returns the directories that have only stress runs and situations, for each system. They are no experiment.
+pub(super) fn consistency_tests(systems: &Systems<'_>) -> Vec<Vec<usize>> {
+    let data = systems.data;
+    let tests = (0..data.sources.len()).filter(|at| !data.has_benchmarks(*at));
+    grouped_by(tests, |at| systems.subject(&[*at]).name())
+}
+
+impl Data {
     /// Returns the earliest position of these directories on the command line.
     pub(crate) fn first_position(&self, directories: &[usize]) -> usize {
         let positions = directories.iter().map(|at| self.sources[*at].position);
@@ -84,19 +117,10 @@ impl Data {
         named.paths.iter().filter_map(index).collect()
     }
 
-    fn has_benchmarks(&self, directory: usize) -> bool {
+    pub(super) fn has_benchmarks(&self, directory: usize) -> bool {
         !self
             .runs_in(self.merged_into(directory))
             .all(Run::is_stress)
-    }
-
-    pub(crate) fn has_only_other_systems(&self, directory: usize) -> bool {
-        // The null system runs Telegraft's server.
-        let is_own = |run: &Run| {
-            run.config().system.as_str() == self.subject.name()
-                || is_null_system(run.config()) && self.subject == Subject::Telegraft
-        };
-        self.runs_in(directory).next().is_some() && !self.runs_in(directory).any(is_own)
     }
 
     fn named_experiments(&self) -> Vec<Experiment> {

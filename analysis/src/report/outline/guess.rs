@@ -1,4 +1,4 @@
-//! Guesses which unnamed directories are one experiment.
+//! Guesses which unnamed directories of one system are one experiment.
 //!
 //! Two directories *match* if they have the same workloads and kind of load, and differ in at most one
 //! setting that not both sweep. The warm-up and the duration are no settings here. Directories are one

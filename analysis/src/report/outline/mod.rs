@@ -3,14 +3,18 @@
 //!
 //! | file | contents |
 //! |---|---|
+//! | `systems.rs` | which system some directories are about |
 //! | `guess.rs`, `experiments.rs` | which directories are one experiment |
 //! | `part.rs` | the results of some directories, and their report |
+//! | `comparisons.rs` | which other directories an experiment is compared with |
 //! | `names.rs` | the name of an experiment in files, labels and macros |
 
+mod comparisons;
 mod experiments;
 mod guess;
 pub(crate) mod names;
 mod part;
+mod systems;
 
 use std::iter::zip;
 use std::sync::Arc;
@@ -23,10 +27,12 @@ use crate::input::data::Data;
 use crate::input::gather::Directories;
 use crate::input::precedence;
 use crate::input::suite::Coverage;
+use crate::input::system::Subject;
 use crate::report::context::Context;
 use crate::report::sections::finding::{self, Finding};
 use crate::{AnalysisError, MAX_EXPERIMENTS};
 use names::{Name, Written};
+use systems::Systems;
 
 /// The experiments in some results.
 pub(crate) struct Outline {
@@ -39,23 +45,32 @@ pub(crate) struct Outline {
     percentiles: Vec<Percentile>,
 }
 
-/// An experiment, or else all stress runs and situations.
+/// An experiment, or else one system's stress runs and situations.
 #[derive(Debug)]
 pub(crate) struct Entry {
     pub(crate) name: Name,
     pub(crate) part: Part,
-    /// The part, with the directories that a report attaches to it, such as those of other systems.
+    /// The part, with the directories that have no entry of their own, such as those of etcd.
     pub(crate) data: Arc<Data>,
+    /// `data` with the experiments of other systems that a user's program is compared with.
+    comparison: Option<Arc<Data>>,
 }
 
 impl Entry {
+    /// Returns the system that its findings are about. Only its own directories decide that.
+    pub(crate) fn subject(&self) -> &Subject {
+        &self.part.all_systems.subject
+    }
+
     /// Returns what its sections are made from, with its subject and its design.
     pub(crate) fn context(&self) -> Context<'_> {
-        if self.has_attachments() {
+        let mut context = if self.has_attachments() {
             Context::new(&self.data)
         } else {
             Context::of_experiment(&self.data)
-        }
+        };
+        context.comparison = self.comparison.as_deref().map(Context::new).map(Box::new);
+        context
     }
 
     /// Returns the findings on its own directories. `context` is its [`Entry::context`].
@@ -65,6 +80,11 @@ impl Entry {
         } else {
             finding::findings(context)
         }
+    }
+
+    fn has_runs_of(&self, system: &Subject) -> bool {
+        let mut rows = self.data.runs.iter().map(|run| run.config());
+        rows.any(|row| row.system.as_str() == system.name())
     }
 
     pub(crate) fn has_attachments(&self) -> bool {
@@ -111,15 +131,19 @@ impl Outline {
             directories: spare,
             percentiles: percentiles.to_vec(),
         };
-        let parts = outline.divide()?;
+        let whole = Arc::clone(&outline.whole);
+        let systems = Systems::new(&whole);
+        let parts = outline.divide(&systems)?;
         let names = names::names(&outline.whole, &parts, written);
         let entry = |(name, part): (Name, Part)| Entry {
             data: Arc::clone(&part.all_systems),
+            comparison: None,
             name,
             part,
         };
         outline.entries = zip(names, parts).map(entry).collect();
-        outline.attach_remaining_directories();
+        outline.attach_remaining_directories(&systems);
+        outline.compare_programs(&systems);
         Ok(outline)
     }
 
@@ -128,13 +152,29 @@ impl Outline {
         Part::new(&self.whole, self.select(&sources), sources)
     }
 
+    /// Like [`Self::part`], but its findings are about the `subject`.
+    pub(crate) fn part_about(&self, sources: Vec<usize>, subject: &Subject) -> Part {
+        Part::new(&self.whole, self.select_about(&sources, subject), sources)
+    }
+
+    fn select_about(&self, sources: &[usize], subject: &Subject) -> Arc<Data> {
+        let mut data = self.select(sources);
+        if data.subject != *subject {
+            Arc::make_mut(&mut data).set_subject(subject.clone());
+        }
+        data
+    }
+
     fn select(&self, sources: &[usize]) -> Arc<Data> {
         let is_whole = sources.iter().copied().eq(0..self.whole.sources.len());
         match &self.directories {
             _ if sources.is_empty() => Arc::default(),
             Some(directories) if !is_whole => {
                 let positions = sources.iter().map(|at| self.whole.sources[*at].position);
-                let data = directories.select(positions).gather();
+                let mut data = directories.select(positions).gather();
+                if sources.len() == directories.len() {
+                    data = data.with_names(&self.whole.named);
+                }
                 Arc::new(data.with_percentiles(&self.percentiles))
             }
             _ => Arc::clone(&self.whole),
@@ -144,6 +184,26 @@ impl Outline {
     pub(crate) fn experiments(&self) -> impl Iterator<Item = &Entry> {
         let entries = self.entries.iter();
         entries.filter(|entry| entry.part.is_experiment())
+    }
+
+    /// Returns the directories that have only stress runs and situations of a system.
+    pub(crate) fn consistency_tests(&self, system: &Subject) -> Vec<usize> {
+        let systems = Systems::new(&self.whole);
+        let mut tests = experiments::consistency_tests(&systems).into_iter();
+        let own = tests.find(|directories| systems.subject(directories) == system);
+        own.unwrap_or_default()
+    }
+
+    /// Returns the system that a directory is about.
+    pub(crate) fn subject_of(&self, directory: usize) -> Subject {
+        Systems::new(&self.whole).subject(&[directory]).clone()
+    }
+
+    /// Whether a directory is no experiment, and is only compared with one.
+    pub(crate) fn is_only_compared(&self, directory: usize) -> bool {
+        let mut parts = self.entries.iter().map(|entry| &entry.part);
+        self.whole.has_benchmarks(directory)
+            && parts.all(|part| !part.directories.contains(&directory))
     }
 
     /// Returns the one of several experiments that answers a paper's questions, if any does.
@@ -156,14 +216,15 @@ impl Outline {
             (
                 !entry.part.has_exam(),
                 !data.subject.is_program(),
+                data.subject.is_peer(),
                 precedence::rank(&data.sources, &data.runs),
                 &entry.name.id,
             )
         })
     }
 
-    fn divide(&self) -> Result<Vec<Part>, AnalysisError> {
-        let experiments = self.whole.experiments();
+    fn divide(&self, systems: &Systems<'_>) -> Result<Vec<Part>, AnalysisError> {
+        let experiments = experiments::experiments(systems);
         check_count(experiments.len())?;
         let parts = experiments.into_iter().map(|experiment| Part {
             name: experiment.name,
@@ -171,48 +232,20 @@ impl Outline {
             ..self.part(experiment.directories)
         });
         let mut parts: Vec<Part> = parts.collect();
-        let tests = self.whole.consistency_tests();
+        let mut tests = experiments::consistency_tests(systems);
         match &parts[..] {
-            [_, ..] if tests.is_empty() => {}
-            // The subject has only situations, which lie among the runs of other systems.
-            [] if tests.is_empty() => {
-                parts.push(self.part((0..self.whole.sources.len()).collect()))
-            }
+            [] if tests.is_empty() => tests.push(Vec::new()),
             // Its report answers the question on consistency too.
-            [only] if !only.has_own_question() => {}
-            _ => parts.push(self.part(tests)),
+            [only] if !tests.is_empty() && !only.has_own_question() => {
+                tests.retain(|directories| {
+                    *systems.subject(directories) != only.all_systems.subject
+                });
+            }
+            _ => {}
         }
+        parts.extend(tests.into_iter().map(|directories| self.part(directories)));
         parts.sort_by_key(|part| part.position);
         Ok(parts)
-    }
-
-    /// Another system joins one entry, or its macros and keys would be ambiguous. The order of the
-    /// directories must not decide which.
-    fn attach_remaining_directories(&mut self) {
-        if let [only] = &mut self.entries[..] {
-            only.data = Arc::clone(&self.whole);
-            return;
-        }
-        let part = |at: usize| &self.entries[at].part;
-        let main = self.main_experiment().map(|entry| &entry.name.id);
-        let mut candidates: Vec<usize> = (0..self.entries.len()).collect();
-        candidates.sort_by_key(|at| {
-            let id = &self.entries[*at].name.id;
-            (main != Some(id), !part(*at).is_experiment(), id)
-        });
-        let parts = self.entries.iter().map(|entry| &entry.part);
-        let mut directories: Vec<Vec<usize>> = parts.map(|one| one.directories.clone()).collect();
-        let divided = directories.concat();
-        for other in (0..self.whole.sources.len()).filter(|at| !divided.contains(at)) {
-            let fits = |at: &usize| part(*at).shares_workload_with(&self.whole, other);
-            let partner = candidates.iter().copied().find(fits);
-            directories[partner.unwrap_or(candidates[0])].push(other);
-        }
-        for (at, directories) in directories.into_iter().enumerate() {
-            if directories != self.entries[at].part.directories {
-                self.entries[at].data = self.select(&directories);
-            }
-        }
     }
 }
 

@@ -81,13 +81,6 @@ impl Part {
         sources.any(|source| source.position == directory.position)
     }
 
-    pub(super) fn shares_workload_with(&self, whole: &Data, directory: usize) -> bool {
-        whole.runs_in(directory).any(|other| {
-            let mut runs = self.all_systems.runs.iter();
-            runs.any(|run| run.config().workload == other.config().workload)
-        })
-    }
-
     /// Stress runs and situations alone are no experiment.
     pub(crate) fn is_experiment(&self) -> bool {
         !self.all_systems.runs.iter().all(Run::is_stress)

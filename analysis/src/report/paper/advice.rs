@@ -13,9 +13,10 @@ use super::passages::Kept;
 use super::questions::PaperSection;
 use crate::input::arguments::Arguments;
 use crate::input::data::Data;
+use crate::input::system::Subject;
 use crate::lists::{distinct, present};
 use crate::prose::{listed, text_if};
-use crate::report::context::Context;
+use crate::report::context::{Context, Design};
 use crate::report::outline::names::{Name, directory_name, macro_prefix};
 use crate::report::outline::{Entry, Outline, PartReport};
 use crate::report::sections::left_out::Hidden;
@@ -76,18 +77,30 @@ pub(super) fn unused(outline: &Outline) -> Vec<String> {
     distinct(entries.flat_map(|entry| entry.data.unused.clone()))
 }
 
-/// Gives the verdict on all systems, if it is worse than that on the main system.
+/// Names the main system of several. Gives the verdict on all, if it is worse than that on the main one.
 pub(super) fn on_other_systems(results: &Results<'_>) -> Vec<String> {
     if results.all_systems.data.of_others().next().is_none() {
         return Vec::new();
     }
+    let subject = &results.main_system.subject;
+    let reason = match subject {
+        _ if results.questions.context.design != Design::Stress => {
+            ", whose experiment answers the questions"
+        }
+        Subject::Program(_) => ", the last of your programs in the newest directory",
+        Subject::Telegraft | Subject::Peer(_) => "",
+    };
+    let main_system = format!("The paper's main system is {}{reason}.", subject.name());
     let overall = summary::verdict(results.all_systems);
     let text = overall.headline.content();
     let main_verdict = summary::verdict(&Context::new(results.main_system))
         .headline
         .content();
     let is_worse = overall.consistent == Some(false) && text != main_verdict;
-    present([is_worse.then(|| format!("The verdict on all systems: {text}"))])
+    present([
+        Some(main_system),
+        is_worse.then(|| format!("The verdict on all systems: {text}")),
+    ])
 }
 
 pub(super) fn on_labels(ambiguous: &[String]) -> Vec<String> {
@@ -115,11 +128,10 @@ pub(super) fn left_out(outline: &Outline, questions: &PartReport<'_>) -> Vec<Str
             continue;
         }
         let path = source.search_directory().unwrap_or(&source.path);
-        let subject = data.subject.name();
-        let reason = if data.has_only_other_systems(at) {
-            format!(
-                "has no runs of the main system {subject}, so the paper uses it only in comparisons and macros"
-            )
+        let subject = outline.subject_of(at);
+        let subject = subject.name();
+        let reason = if outline.is_only_compared(at) {
+            format!("has runs of {subject}, which the paper uses only in comparisons and macros")
         } else {
             format!(
                 "repeats configurations of {subject} that another directory has, so the paper leaves it out"

@@ -126,12 +126,14 @@ pub fn write_paper(
     );
     let presented = union.as_ref().or(reports.first()).unwrap_or(&questions);
     let comparisons = zip(&outline.entries, &contexts);
-    let comparisons =
-        comparisons.filter(|(entry, _)| is_answering(entry) || entry.has_attachments());
+    let comparisons = comparisons.filter_map(|(entry, context)| {
+        let own = (is_answering(entry) || entry.has_attachments()).then_some(context);
+        context.comparison.as_deref().or(own)
+    });
     let results = Results {
         main_system: &data.of_system(&data.subject),
         all_systems: &all_systems,
-        comparisons: comparisons.map(|(_, context)| context).collect(),
+        comparisons: comparisons.collect(),
         questions: &questions,
         presented,
         has_other_experiments: has_several || !reports.is_empty(),

@@ -9,6 +9,7 @@ use super::latex::{self, list};
 use super::{Results, conclusions, conditions, latency, replicas, saturation, speed, typical_chat};
 use crate::groups::group::Group;
 use crate::input::data::Data;
+use crate::input::run::Run;
 use crate::input::system::Subject;
 use crate::lists::present;
 use crate::prose::{capitalized, join_non_empty, listed, text_if};
@@ -527,7 +528,8 @@ fn versions_section(
     let paragraphs = versions.map(|compared| {
         let mut sentences = compared.sentences();
         sentences.extend(latency::answer_notes(&compared.groups()));
-        [sentences, other_program_verdicts(all_systems, versions)]
+        let is_version = |name: &str| compared.names().contains(&name);
+        [sentences, separate_verdicts(all_systems, is_version)]
     });
     let answer = paragraphs.unwrap_or_default().map(paragraph).concat();
     let figures = present([versions.map(Versions::figure)]);
@@ -541,14 +543,15 @@ fn versions_section(
 /// Compares the systems that no subsection compares.
 fn systems_section(results: &Results<'_>) -> PaperSection {
     let versions = results.versions.as_ref();
+    let is_version = |name: &str| versions.is_some_and(|versions| versions.names().contains(&name));
     let mut sentences = Vec::new();
     let mut tables = Vec::new();
     for context in &results.comparisons {
         // The section "Before and after" has the throughput of the versions.
         let others = context.select(|group| {
-            let name = group.config().system.as_str();
-            let is_version = versions.is_some_and(|versions| versions.names().contains(&name));
-            !context.is_subject(group) && !group.is_null_system() && !is_version
+            !context.is_subject(group)
+                && !group.is_null_system()
+                && !is_version(group.config().system.as_str())
         });
         let rates = systems::answer(context).filter(|_| !others.is_empty());
         let outages = failover::comparison(context);
@@ -565,9 +568,9 @@ fn systems_section(results: &Results<'_>) -> PaperSection {
             ]));
         }
     }
-    if versions.is_none() {
-        sentences.extend(other_program_verdicts(results.all_systems, None));
-    }
+    sentences.extend(separate_verdicts(results.all_systems, |name| {
+        !is_version(name)
+    }));
     PaperSection {
         switch: Some("HasSystems"),
         is_related: |context| context.data.of_others().next().is_some(),
@@ -583,36 +586,39 @@ fn with_ack_caveat(context: &Context<'_>, mut tables: Vec<Table>) -> Vec<Table> 
     tables
 }
 
-/// Gives the verdict on each version but the subject, because a faster version may be a wrong one.
-/// A program that fails in every trial has no comparison, so without `versions` this names the
-/// other programs that failed.
-fn other_program_verdicts(
-    all_systems: &Context<'_>,
-    versions: Option<&Versions<'_, '_>>,
-) -> Vec<String> {
-    let program_verdict = |data: Data| {
-        let context = Context::new(&data);
-        let name = data.subject.name();
-        let summary = Summary::new(&context);
-        let is_wanted = match versions {
-            Some(versions) => versions.names().contains(&name),
-            None => summary.consistent == Some(false),
+/// Gives the verdict on each wanted program, because a faster version may be a wrong one, and a
+/// repair must be seen to pass. Another system gets one if a directory has only its stress runs.
+fn separate_verdicts(all_systems: &Context<'_>, is_wanted: impl Fn(&str) -> bool) -> Vec<String> {
+    let all = all_systems.data;
+    let has_own_test = |data: &Data| {
+        let stress = data.stress.iter().map(|run| run.source);
+        let mut tested = stress.chain(data.situations.iter().map(|situation| situation.source));
+        tested.any(|at| data.runs_in(at).all(Run::is_stress))
+    };
+    let mut checked: Vec<Data> = all.of_others().collect();
+    checked.retain(|other| other.subject.is_program() || has_own_test(other));
+    checked.sort_by(|one, other| one.subject.name().cmp(other.subject.name()));
+    // The section on consistency has this verdict too, but may not name the program.
+    if all.subject.is_program() && checked.iter().any(|other| other.subject.is_program()) {
+        checked.insert(0, all.of_system(&all.subject));
+    }
+    checked.retain(|data| is_wanted(data.subject.name()));
+    let verdict = |data: &Data| {
+        let context = Context::new(data);
+        let kind = if data.subject.is_program() {
+            "program"
+        } else {
+            "system"
         };
         let is_tested = conclusions::has_faults(&context);
-        let missing_evidence = text_if(!is_tested, " No stress run has tested it.");
-        let verdict = summary.verdict;
-        if !is_wanted {
-            return None;
-        }
-        Some(format!(
-            "The program {name} was checked separately. {verdict}{missing_evidence}"
-        ))
+        format!(
+            "The {kind} {} was checked separately. {}{}",
+            data.subject.name(),
+            summary::verdict(&context).headline.content(),
+            text_if(!is_tested, " No stress run has tested it.")
+        )
     };
-    let others = all_systems
-        .data
-        .of_others()
-        .filter(|other| other.subject.is_program());
-    others.filter_map(program_verdict).collect()
+    checked.iter().map(verdict).collect()
 }
 
 /// Returns sentences as one paragraph, or none without sentences.

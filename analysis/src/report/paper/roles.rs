@@ -30,10 +30,10 @@ pub(super) fn answering(outline: &Outline) -> Option<&Entry> {
 /// Returns all results, with the paper's main system as their subject.
 pub(super) fn whole<'o>(outline: &'o Outline, answering: Option<&Entry>) -> Cow<'o, Data> {
     let mut whole = Cow::Borrowed(&*outline.whole);
-    if let Some(Entry { data, .. }) = answering
-        && data.subject != whole.subject
+    if let Some(entry) = answering
+        && *entry.subject() != whole.subject
     {
-        whole.to_mut().set_subject(data.subject.clone());
+        whole.to_mut().set_subject(entry.subject().clone());
     }
     whole
 }
@@ -46,10 +46,10 @@ pub(super) fn questions(outline: &Outline, answering: Option<&Entry>, whole: &Da
         }
         Some(entry) => [
             entry.part.directories.clone(),
-            outline.whole.consistency_tests(),
+            outline.consistency_tests(&whole.subject),
         ]
         .concat(),
-        None => outline.whole.consistency_tests(),
+        None => outline.consistency_tests(&whole.subject),
     };
     outline.part(directories).of_system(&whole.subject)
 }

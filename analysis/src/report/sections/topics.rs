@@ -12,7 +12,7 @@ use super::results::{
 };
 use super::{figures, finding, original, over_time, runs, sweep_figures};
 use crate::groups::metric::Metric;
-use crate::lists::distinct;
+use crate::lists::{distinct, present};
 use crate::prose::capitalized;
 use crate::report::context::Context;
 use crate::report::context::varied::Varied;
@@ -240,6 +240,13 @@ const TOPICS: [Topic; 11] = [
         title: "How do other systems compare?",
         metrics: LOAD,
         answers: |_, all_systems| {
+            if let Some(comparison) = &all_systems.comparison {
+                let texts = present([
+                    systems::answer(comparison),
+                    failover::comparison(comparison),
+                ]);
+                return ranked(Rank::Normal, Question::Systems, texts);
+            }
             let rank = setting_rank(all_systems, Setting::System);
             if all_systems.is_sweep() && rank != Rank::Normal {
                 let text = sweep::effects::answer(all_systems, Setting::System);
@@ -252,8 +259,9 @@ const TOPICS: [Topic; 11] = [
             ranked(rank, Question::Systems, systems::answer(all_systems))
         },
         content: |context, section| {
-            section.figures(plots(context, |varied| varied.setting == Setting::System));
-            section.table(systems::table(context));
+            let compared = context.comparison.as_deref().unwrap_or(context);
+            section.figures(plots(compared, |varied| varied.setting == Setting::System));
+            section.table(systems::table(compared));
             if let Some(versions) = Versions::find(context) {
                 section.table(versions.table());
             }
@@ -385,7 +393,7 @@ fn section(context: &Context<'_>, topic: &Topic, answers: Vec<Ranked>) -> Sectio
     section
         .blocks
         .extend(distinct(texts).into_iter().map(Block::Answer));
-    let lacks_subject_answer = context.data.program_data.is_some() && section.is_empty();
+    let lacks_subject_answer = context.data.subject_data.is_some() && section.is_empty();
     if lacks_subject_answer && !(topic.answers)(context, context).is_empty() {
         let name = context.data.subject.name();
         section.paragraph(Text::plain(format!(
@@ -430,6 +438,7 @@ fn answers_by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
 fn replace_main_configuration(context: &Context<'_>, topic: &Topic, answers: &mut [Ranked]) {
     let is_on_sweep = |answer: &Ranked| {
         answer.question == Question::Limit
+            || answer.question == Question::Systems && context.comparison.is_some()
             || matches!(
                 answer.rank,
                 Rank::Peak

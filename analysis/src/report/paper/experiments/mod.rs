@@ -35,13 +35,21 @@ pub(super) fn union(
     with_subsection: &[&Entry],
     main_system: &Subject,
 ) -> Option<Part> {
-    let parts: Vec<&Part> = outline.entries.iter().map(|entry| &entry.part).collect();
+    // The stress runs of any other system get only their verdict.
+    let is_presented = |entry: &&Entry| {
+        entry.subject() == main_system
+            || outline
+                .experiments()
+                .any(|one| one.subject() == entry.subject())
+    };
+    let entries = outline.entries.iter().filter(is_presented);
+    let parts: Vec<&Part> = entries.map(|entry| &entry.part).collect();
     if parts.len() < 2 {
         return None;
     }
     let mut directories = distinct(parts.iter().flat_map(|part| part.directories.clone()));
     directories.sort_unstable();
-    let mut union = outline.part(directories);
+    let mut union = outline.part_about(directories, main_system);
     let shows_other_systems = |Entry { part, .. }: &&Entry| {
         part.shown().subject != *main_system || part.shown().of_others().next().is_some()
     };

@@ -20,7 +20,7 @@ pub(crate) use rows::Milliseconds;
 pub use rows::Row;
 pub(crate) use rows::groups;
 use serde::Serialize;
-pub(crate) use verdict::verdict;
+pub(crate) use verdict::{verdict, verdict_of_experiments};
 
 use super::answers::{Answer, Question};
 use super::{topics, warnings};

@@ -13,9 +13,26 @@ use crate::report::wording::audit::{
 };
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 
-/// Returns whether the replicas were consistent, and the same in sentences. The verdict on a user's
-/// program uses only its results, and then names each other system that failed.
+/// Returns whether the replicas were consistent, and the same in sentences. Beside a user's program,
+/// the verdict uses only the subject's results, and then names each other system that failed.
 pub(crate) fn verdict(context: &Context<'_>) -> ConsistencyVerdict {
+    with_failures_of_others(context, subject_verdict(context))
+}
+
+/// Like [`verdict`], above the sections of several experiments, which may be about other systems.
+pub(crate) fn verdict_of_experiments(whole: &Context<'_>) -> ConsistencyVerdict {
+    let mut verdict = subject_verdict(whole);
+    let subject = &whole.data.subject;
+    let mut systems = whole.data.ranked_systems().into_iter();
+    if whole.data.subject_data.is_some() && systems.any(|(_, system)| system != *subject) {
+        let scope = Text::plain(format!("This verdict is about {} alone.", subject.name()));
+        let consistent = verdict.consistent;
+        verdict = verdict.then(ConsistencyVerdict::unlabelled(consistent, scope));
+    }
+    with_failures_of_others(whole, verdict)
+}
+
+fn subject_verdict(context: &Context<'_>) -> ConsistencyVerdict {
     let mut verdict = combined_verdict(context.subject_only());
     let consistent = verdict.consistent;
     let runs = context.subject_only().data.runs_with_failed_attempts();
@@ -26,7 +43,14 @@ pub(crate) fn verdict(context: &Context<'_>) -> ConsistencyVerdict {
         ));
         verdict = verdict.then(ConsistencyVerdict::unlabelled(consistent, gap));
     }
-    if context.data.program_data.is_some() {
+    verdict
+}
+
+fn with_failures_of_others(
+    context: &Context<'_>,
+    mut verdict: ConsistencyVerdict,
+) -> ConsistencyVerdict {
+    if context.data.subject_data.is_some() {
         for other in context.data.of_others() {
             let other_verdict = combined_verdict(&Context::new(&other));
             if other_verdict.consistent == Some(false) {
