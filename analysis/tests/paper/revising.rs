@@ -396,7 +396,7 @@ fn an_argument_is_a_path_if_it_exists_and_else_needs_its_directories() {
 }
 
 #[test]
-fn telegraft_beside_a_program_is_left_out_with_a_remedy_or_named_as_the_system() {
+fn a_peer_beside_a_program_is_left_out_with_a_remedy_or_named_as_the_system() {
     let project = Project::new();
     let edits: [Edit; 2] = [
         |row| program_variant("mine", 1, 465, 1.0)(row),
@@ -404,6 +404,7 @@ fn telegraft_beside_a_program_is_left_out_with_a_remedy_or_named_as_the_system()
     ];
     results(project.root(), "own", &edits);
     let path = delays(project.root(), "delays");
+    super::outline::systems::measured_by(&path, "etcd", 1);
     let remedy = format!("delays={}", path.display());
     assert!(
         project
@@ -415,9 +416,9 @@ fn telegraft_beside_a_program_is_left_out_with_a_remedy_or_named_as_the_system()
     );
     let (files, paper) = project.generate("own delays=delays");
     assert!(!paper.left_out.concat().contains(&remedy));
-    assert!(files["experiment-delays.tex"].contains("RTT, for Telegraft}"));
+    assert!(files["experiment-delays.tex"].contains("RTT, for etcd}"));
     for file in ["delays/finding.tex", "abstract.tex", "conclusions.tex"] {
-        assert!(files[file].contains("For Telegraft: "), "{}", files[file]);
+        assert!(files[file].contains("For etcd: "), "{}", files[file]);
     }
 }
 
