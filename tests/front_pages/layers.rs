@@ -7,7 +7,8 @@ use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use crate::{quoted, read, repository, table};
 
 /// Each is a crate's sources, and the path of a module with a table of layers.
-const FRONT_PAGES: [(&str, &[&str]); 5] = [
+const FRONT_PAGES: [(&str, &[&str]); 6] = [
+    ("analysis/import/src", &[]),
     ("analysis/src", &[]),
     ("analysis/src", &["report"]),
     ("cluster/src", &[]),

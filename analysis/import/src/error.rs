@@ -1,19 +1,18 @@
 //! Why a table cannot be read. Each message says how to fix the problem.
 
+use std::fmt;
 use std::path::PathBuf;
 
-use strum::VariantNames as _;
 use telegraft_formats::csv_reader::Cause;
 use telegraft_formats::workload::trace::start_times::StartError;
 
-use crate::choices::option;
-use crate::files::{Line, list_lines};
-use crate::names::{Meaning, Unit};
-use crate::trials::{RepeatedTrials, UnclearColumns};
+use crate::line::{Line, list_lines};
+use crate::names::choices::option;
+use crate::names::words::{Meaning, Unit};
 
 const EXPECTED_FORMAT: &str = "`telegraft report` reads a table with one row per run, such as replicas,clients,ops_per_s,p50_ms";
 
-/// Why a table or the value of `--columns` is refused.
+/// Why a table is refused.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
 pub struct TableError(#[from] Refusal);
@@ -45,11 +44,9 @@ pub(crate) enum Refusal {
         option = option(Meaning::Ignore, .1)
     )]
     Cell(Line, String, Cause),
-    #[error("{0:?} is neither unit=s, ms, us or ns, nor MEANING=NAME. The meanings are {all}", all = Meaning::VARIANTS.join(", "))]
-    InvalidPair(String),
     #[error("there is no column {0:?}. The columns are: {1}")]
     NoColumn(String, String),
-    #[error("the name {0:?} appears twice in the header or in --columns: rename one")]
+    #[error("the name {0:?} appears twice in the header: rename one")]
     DuplicateName(String),
     #[error(
         "both {0:?} and {1:?} could be the throughput: choose one, for example with {option}",
@@ -156,4 +153,83 @@ pub(crate) enum Refusal {
         "line {0}: a name or a label has more than {1} characters. Shorten it, or leave a column of labels out with --columns ignore=NAME"
     )]
     TooLong(Line, usize),
+}
+
+/// Columns that may be settings or measurements. The two readings give different configurations.
+#[derive(Debug)]
+pub(crate) struct UnclearColumns {
+    /// Completes the sentence `"NAME" …`.
+    pub(crate) evidence: &'static str,
+    pub(crate) names: Vec<String>,
+    /// The columns that would be unclear next, once these are ignored.
+    pub(crate) further_names: Vec<String>,
+    /// Those of the `names` that read like failed operations.
+    pub(crate) error_names: Vec<String>,
+}
+
+impl fmt::Display for UnclearColumns {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (first, others) = self.names.split_first().expect("a column is unclear");
+        write!(out, "column {first:?} {}", self.evidence)?;
+        if !others.is_empty() {
+            write!(out, ". The same holds for {others:?}")?;
+        }
+        write!(
+            out,
+            ". If it is a setting, add {}. If it is measured, add {}",
+            options(Meaning::Label, &self.names),
+            options(
+                Meaning::Ignore,
+                &[&self.names[..], &self.further_names].concat()
+            )
+        )?;
+        if !self.error_names.is_empty() {
+            let errors = options(Meaning::Errors, &self.error_names);
+            write!(out, ". If it counts failed operations, add {errors}")?;
+        }
+        Ok(())
+    }
+}
+
+/// Rows that have the same settings and the same trial number.
+#[derive(Debug)]
+pub(crate) struct RepeatedTrials {
+    pub(crate) lines: Vec<Line>,
+    pub(crate) trial_names: Vec<String>,
+    /// Whether `--columns` names the column of trials.
+    pub(crate) is_chosen: bool,
+    /// The column that most likely tells the rows apart.
+    pub(crate) missed_setting: Option<String>,
+}
+
+impl fmt::Display for RepeatedTrials {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            out,
+            "lines {} have the same settings and the same trial number in column {:?}. ",
+            list_lines(&self.lines),
+            self.trial_names[0]
+        )?;
+        match &self.missed_setting {
+            Some(name) => {
+                let label = option(Meaning::Label, name);
+                write!(out, "If {name:?} is a setting, add {label}. ")?;
+            }
+            None => write!(
+                out,
+                "If they are different experiments, save each in its own file. "
+            )?,
+        }
+        let ignore = options(Meaning::Ignore, &self.trial_names);
+        if self.is_chosen {
+            write!(out, "To average them, replace trial= by {ignore}")
+        } else {
+            write!(out, "To average them, add {ignore}")
+        }
+    }
+}
+
+fn options(meaning: Meaning, names: &[String]) -> String {
+    let all: Vec<String> = names.iter().map(|name| option(meaning, name)).collect();
+    all.join(" ")
 }

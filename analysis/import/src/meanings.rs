@@ -6,14 +6,15 @@ use std::collections::HashSet;
 use telegraft_formats::csv_reader::{normal_name, truncated};
 use telegraft_formats::workload::printable;
 
-use crate::cells::{Cells, MAX_LABEL_CHARS, begins_number, is_number, is_too_long};
-use crate::choices::{Choices, RowKind};
-use crate::column::{Basis, Column, having};
+use crate::columns::cell::{MAX_LABEL_CHARS, begins_number, is_number, is_too_long};
+use crate::columns::column::{Basis, Column, having};
 use crate::error::Refusal;
-use crate::files::PATH_PREFIX;
-use crate::long_form::{VALUES, metric_column};
-use crate::names::{Meaning, Words, is_missing, unit};
-use crate::paths::are_trial_numbers;
+use crate::names::choices::{Choices, RowKind};
+use crate::names::paths::are_trial_numbers;
+use crate::names::words::{Meaning, Words, is_missing, unit};
+use crate::text::cells::Cells;
+use crate::text::files::PATH_PREFIX;
+use crate::text::long_form::{VALUES, metric_column};
 
 /// Up to this many qualified rates, such as `read_tps` and `write_tps`, are reported side by side.
 /// With more, the user must choose one.

@@ -4,13 +4,13 @@
 use telegraft_formats::csv_reader::{normal_name, truncated};
 use telegraft_formats::workload::printable;
 
-use crate::cells::{is_time, is_too_long};
-use crate::choices::{Choices, path_argument};
-use crate::column::{Basis, Column};
+use crate::columns::cell::{is_time, is_too_long};
+use crate::columns::column::{Basis, Column};
 use crate::error::Refusal;
-use crate::files::Source;
-use crate::long_form::{METRICS, VALUES};
-use crate::names::{Meaning, Unit, Words};
+use crate::names::choices::{Choices, RowKind, path_argument};
+use crate::names::words::{Meaning, Unit, Words};
+use crate::text::files::Source;
+use crate::text::long_form::{METRICS, VALUES};
 
 /// The most metrics that a message lists.
 const MAX_LISTED: usize = 20;
@@ -94,7 +94,7 @@ impl<'c> MetricRows<'c> {
             .names
             .push((Meaning::Latency, self.values.name.clone()));
         suggested.unit = Some(unit);
-        suggested.each_row = Some(super::RowKind::Request);
+        suggested.each_row = Some(RowKind::Request);
         let mut words: Vec<String> = sources
             .iter()
             .map(|source| path_argument(source.path))

@@ -1,0 +1,198 @@
+//! The first pass over a request log. It finds the values of each column, and the decimal marks.
+
+use std::iter::zip;
+
+use telegraft_formats::workload::trace::start_times::StartTimes;
+
+use crate::columns::cell::{begins_number, is_number, is_time};
+use crate::columns::column::{Column, positions};
+use crate::error::Refusal;
+use crate::line::Line;
+use crate::logs::value_counts::ValueCounts;
+use crate::metric_rows::SelectedMetric;
+use crate::names::choices::Choices;
+use crate::names::jmeter_names;
+use crate::names::words::Meaning;
+use crate::runs::named_settings::TrialFilter;
+use crate::text::cells::{Cells, MAX_MIB};
+use crate::text::decimal::MarkEvidence;
+use crate::text::files::Source;
+use crate::text::passes::{self, Stage};
+use crate::text::rows::{Rows, Skip, Skipped};
+use crate::{MAX_CONFIGURATIONS, MAX_TRIALS};
+
+pub(crate) struct Survey {
+    /// Each column has its distinct values.
+    pub(crate) cells: Cells,
+    pub(crate) tallies: Vec<ValueCounts>,
+    pub(crate) files: Vec<SurveyedFile>,
+    pub(crate) selection: Selection,
+    /// Last lines that end with a latency and without a line break.
+    pub(crate) unterminated: Vec<Line>,
+}
+
+/// The rows that are requests of the table.
+pub(crate) struct Selection {
+    /// The metric whose rows are requests; `None` if all rows are.
+    pub(crate) metric: Option<SelectedMetric>,
+    trial_filters: Vec<TrialFilter>,
+}
+
+#[derive(Clone)]
+pub(crate) struct SurveyedFile {
+    /// The line of the last request. A client may append more during the second pass.
+    pub(crate) last_line: u64,
+    /// One for each column. Only latencies are examined.
+    pub(crate) evidence: Vec<MarkEvidence>,
+}
+
+impl Survey {
+    pub(crate) fn read(
+        sources: &[Source<'_>],
+        columns: &[Column],
+        choices: &Choices,
+        metric: Option<SelectedMetric>,
+    ) -> Result<Survey, Refusal> {
+        let is_latency = |column: &Column| choices.meaning(&column.name) == Some(Meaning::Latency);
+        let latencies = positions(columns, is_latency);
+        let is_trial = |column: &Column| choices.meaning(&column.name) == Some(Meaning::Trial);
+        let mut trial_filters = TrialFilter::all(choices, columns, is_trial);
+        // A column `run` may hold names instead.
+        trial_filters.retain(|filter| {
+            filter.has_only_numbers()
+                || choices
+                    .explicit_meaning(&columns[filter.position].name)
+                    .is_some()
+        });
+        let limits: Vec<usize> = (0..columns.len())
+            .map(|at| max_values(at, &columns[at], sources, choices))
+            .collect();
+        let empty_file = SurveyedFile {
+            last_line: 0,
+            evidence: vec![MarkEvidence::default(); columns.len()],
+        };
+        let mut survey = Survey {
+            cells: Cells::new(sources, columns.to_vec()),
+            tallies: vec![ValueCounts::default(); columns.len()],
+            files: Vec::new(),
+            selection: Selection {
+                metric,
+                trial_filters,
+            },
+            unterminated: Vec::new(),
+        };
+        let mut skipped = Skipped::default();
+        let mut bytes = 0;
+        let mut count_values = |rows: &mut Rows<'_>, (): &mut ()| {
+            survey.selection.apply(rows);
+            survey.check_last_line(rows, &latencies);
+            for (at, (tally, limit)) in zip(&mut survey.tallies, &limits).enumerate() {
+                bytes += tally.add(rows, at, &mut survey.cells.columns[at], *limit);
+            }
+            if bytes > MAX_MIB << 20 {
+                return Err(Refusal::TooWide(MAX_MIB, "MiB of text"));
+            }
+            Ok(())
+        };
+        let mut files = vec![empty_file; sources.len()];
+        let mut find_marks = |rows: &mut Rows<'_>, (): &mut ()| {
+            let file = &mut files[rows.source.header_line.source];
+            if let Some(last) = rows.block.records().next_back() {
+                file.last_line = last.line();
+            }
+            for &at in &latencies {
+                rows.iter()
+                    .for_each(|row| file.evidence[at].add(row.cell(at)));
+            }
+            Ok(())
+        };
+        let skip = |_: &Source<'_>| Skip::CommentsAndTotals;
+        let stages: &mut [Stage<'_, _>] = &mut [&mut count_values, &mut find_marks];
+        passes::read(sources, skip, &mut skipped, stages)?;
+        skipped.cut_off.append(&mut survey.cells.skipped.cut_off);
+        skipped.cut_off.sort_by_key(|line| line.source);
+        survey.cells.skipped = skipped;
+        for filter in &survey.selection.trial_filters {
+            filter.check(&survey.cells.columns[filter.position])?;
+        }
+        if files.iter().all(|file| file.last_line == 0) {
+            return Err(Refusal::NoRows);
+        }
+        Ok(Survey { files, ..survey })
+    }
+
+    /// Removes a last line without a line break if its last cell is cut off. It is the only row of its block.
+    fn check_last_line(&mut self, rows: &mut Rows<'_>, latencies: &[usize]) {
+        let source = rows.source;
+        let (Some(row), Some(&at)) = (rows.iter().next(), source.positions.last()) else {
+            return;
+        };
+        let line = row.line(source);
+        if !line.lacks_line_break {
+            return;
+        }
+        let (cell, column) = (row.cell(at), &self.cells.columns[at]);
+        let is_latency = latencies.contains(&at);
+        let is_cut_off = match source.choices.meaning(&column.name) {
+            Some(Meaning::Time) => is_cut_off_time(cell, &column.texts),
+            _ => is_cut_off(cell, &column.texts, is_latency),
+        };
+        if is_cut_off {
+            self.cells.skipped.cut_off.push(line);
+            rows.block.truncate(0);
+        } else if is_latency && is_number(cell) {
+            self.unterminated.push(line);
+        }
+    }
+}
+
+impl Selection {
+    /// Removes the rows that are not selected.
+    pub(crate) fn apply(&self, rows: &mut Rows<'_>) {
+        for filter in &self.trial_filters {
+            rows.retain(|row| filter.matches(row.cell(filter.position)));
+        }
+        if let Some(metric) = &self.metric {
+            rows.retain(|row| row.cell(metric.position) == metric.name);
+        }
+    }
+}
+
+/// Returns the number of distinct values beyond which a column's further values decide nothing.
+fn max_values(at: usize, column: &Column, sources: &[Source<'_>], choices: &Choices) -> usize {
+    let is_unused = choices.is_for_jmeter
+        && jmeter_names::is_unused(&column.name)
+        && choices.meaning(&column.name).is_none();
+    let is_last = |source: &Source<'_>| source.positions.last() == Some(&at);
+    if !is_unused {
+        MAX_CONFIGURATIONS
+    } else if sources.iter().any(is_last) {
+        // For `is_cut_off`.
+        MAX_TRIALS
+    } else {
+        // It only matters whether the column is constant.
+        1
+    }
+}
+
+/// Whether the last cell of a file is only the beginning of a value like the `earlier` ones.
+fn is_cut_off(cell: &str, earlier: &[String], is_latency: bool) -> bool {
+    if earlier.is_empty() || earlier.iter().any(|text| text == cell) {
+        false
+    } else if !is_latency {
+        earlier.len() <= MAX_TRIALS && earlier.iter().any(|text| text.starts_with(cell))
+    } else if earlier.iter().any(|text| is_time(text)) {
+        cell.is_empty() || begins_number(cell) && !is_time(cell)
+    } else {
+        cell.is_empty() || begins_number(cell) && cell.ends_with(['.', ',', 'e', 'E', '-', '+'])
+    }
+}
+
+/// Whether the last cell of a file is no time, although the first one is.
+fn is_cut_off_time(cell: &str, earlier: &[String]) -> bool {
+    let mut times = StartTimes::default();
+    earlier
+        .first()
+        .is_some_and(|first| times.read(first).is_ok())
+        && times.read(cell).is_err()
+}

@@ -1,0 +1,124 @@
+//! Reads a table with one row per run.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `labels.rs` | the settings among the unknown columns |
+//! | `named_settings.rs` | the columns that a command uses as settings |
+//! | `row_kind.rs` | refuses request logs and time series |
+//! | `merged_cells.rs` | refuses the merged cells of a spreadsheet |
+//! | `trials.rs` | refuses runs that may not be trials of one configuration |
+//! | `flaws.rs` | runs that failed or are cut off |
+//! | `copies.rs` | rows that only copy another trial |
+//! | `run_errors.rs` | the failed operations of runs |
+
+pub(crate) mod copies;
+pub(crate) mod flaws;
+pub(crate) mod labels;
+pub(crate) mod merged_cells;
+pub(crate) mod named_settings;
+pub(crate) mod row_kind;
+pub(crate) mod run_errors;
+pub(crate) mod trials;
+
+use crate::columns::column::Column;
+use crate::error::Refusal;
+use crate::metric_rows::MetricRows;
+use crate::names::choices::Choices;
+use crate::names::words::Meaning;
+use crate::text::files::Source;
+use crate::text::{cells, decimal};
+use crate::{RunTable, meanings};
+use named_settings::TrialFilter;
+use row_kind::{refuse_request_log, refuse_time_series, resembles_request_log};
+
+/// Reads runs with the settings that the command names, and keeps the trials that it selects.
+pub(crate) fn read(
+    sources: &[Source<'_>],
+    columns: &[Column],
+    choices: &Choices,
+) -> Result<RunTable, Refusal> {
+    let mut table = read_trials(sources, columns, choices)?;
+    let labelled = named_settings::with_labels(choices, &table.columns);
+    if let Some(labelled) = &labelled {
+        table = read_trials(sources, columns, labelled)?;
+    }
+    trials::refuse_repeated(&table)?;
+    if let Some(mut unclear) = trials::unclear_columns(&table) {
+        // Once a column is ignored, another may take its place. The advice must cover that one too.
+        let mut ignoring = labelled.unwrap_or_else(|| choices.clone());
+        let mut names = unclear.names.clone();
+        while !names.is_empty() && unclear.further_names.len() < labels::MAX_SETTINGS {
+            for name in &names {
+                ignoring.add_default(Meaning::Ignore, name);
+            }
+            let next = trials::unclear_columns(&read_trials(sources, columns, &ignoring)?);
+            names = next.map(|next| next.names).unwrap_or_default();
+            unclear.further_names.extend_from_slice(&names);
+        }
+        return Err(Refusal::Unclear(unclear));
+    }
+    let is_trial = |column: &Column| column.meaning == Meaning::Trial;
+    let mut rows: Vec<usize> = (0..table.runs()).collect();
+    for filter in TrialFilter::all(choices, &table.columns, is_trial) {
+        let column = &table.columns[filter.position];
+        filter.check(column)?;
+        rows.retain(|row| filter.matches(&column.texts[*row]));
+    }
+    if table.trials(&rows) == 0 {
+        return Err(Refusal::NoResult);
+    }
+    Ok(table.select_rows(&rows))
+}
+
+fn read_trials(
+    sources: &[Source<'_>],
+    columns: &[Column],
+    choices: &Choices,
+) -> Result<RunTable, Refusal> {
+    if !choices.is_free(Meaning::Time) && !choices.leaves_out(Meaning::Time) {
+        return Err(Refusal::TimeOfTrials);
+    }
+    let mut cells = cells::read(sources, columns.to_vec(), choices)?;
+    if let Err(refusal) = meanings::assign(&mut cells, choices) {
+        return Err(match (refusal, MetricRows::find(&cells.columns, choices)) {
+            (Refusal::Transposed(_) | Refusal::NoMetric(_), Some(rows))
+                if choices.each_row.is_none() =>
+            {
+                rows.refusal(sources, choices)
+            }
+            (refusal, _) => refusal,
+        });
+    }
+    let mut columns = cells.columns;
+    decimal::assign_marks(&mut columns, sources, Column::is_result);
+    for column in &mut columns {
+        // Bad cells are reported below, when the other metrics have shown their decimal mark too.
+        column.parse().ok();
+    }
+    if columns[0].texts.is_empty() {
+        return Err(Refusal::NoRows);
+    }
+    labels::find(&mut columns)?;
+    merged_cells::refuse(&columns, |column| {
+        let is_users_label = choices.explicit_meaning(&column.name) == Some(Meaning::Label)
+            && !choices.is_default(&column.name);
+        column.meaning.is_setting() && !is_users_label
+    })?;
+    // Refuse the wrong kind of file first, so that the user does not fix its cells in vain.
+    if choices.each_row.is_none() {
+        refuse_request_log(&columns)?;
+        refuse_time_series(&columns)?;
+    }
+    decimal::assign_marks(&mut columns, sources, Column::is_measured);
+    for column in &mut columns {
+        if column.is_result() || column.is_other_metric() {
+            decimal::check(column)?;
+        }
+        column.parse()?;
+    }
+    labels::find_load(&mut columns);
+    let mut table = RunTable::new(columns, cells.skipped, None)?;
+    table.flaws = flaws::find(&mut table.columns);
+    table.may_be_requests = choices.each_row.is_none() && resembles_request_log(&table, choices);
+    Ok(table)
+}
