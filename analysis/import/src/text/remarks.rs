@@ -4,7 +4,7 @@ use std::iter::zip;
 
 use telegraft_formats::csv_reader::{Cause, normal_name};
 
-use crate::columns::cell::begins_number;
+use crate::columns::cell::{begins_number, is_number, is_time};
 use crate::names::choices::{Choices, RowKind};
 use crate::names::jmeter_names;
 use crate::names::words::Meaning;
@@ -12,6 +12,42 @@ use crate::text::files::{Source, names_metric};
 use crate::text::long_form;
 use crate::text::rows::Row;
 use crate::text::totals::{has_total_word, may_have_total_word};
+
+const BYTE_ORDER_MARK: char = '\u{feff}';
+
+/// Whether a line is a comment that begins with `#`, or the header of an appended file that begins
+/// with a byte-order mark. Neither needs to be valid CSV. `fits` says whether it has the fields of a row.
+#[inline(always)]
+pub(crate) fn is_marked_remark(source: &Source<'_>, row: &Row<'_>, fits: bool) -> bool {
+    let first_byte = row.fields.bytes(0).first();
+    let may_be_marked = !fits || matches!(first_byte, Some(b'#' | 0xef));
+    may_be_marked && has_remark_mark(source, row, fits)
+}
+
+#[cold]
+fn has_remark_mark(source: &Source<'_>, row: &Row<'_>, fits: bool) -> bool {
+    let line = row.fields.first_line();
+    let separator = char::from(source.header.separator);
+    if let Some(line) = line.strip_prefix(BYTE_ORDER_MARK) {
+        let letters = |text: &str| text.replace(['"', ' ', separator], "");
+        return letters(line) == letters(&source.header.names.concat());
+    }
+    // An open quotation mark may have joined rows of data to the line.
+    let spans_lines = row.fields.all_bytes().any(|cell| cell.contains(&b'\n'));
+    let Some(text) = line.strip_prefix('#').filter(|_| !spans_lines) else {
+        return false;
+    };
+    let cells = text
+        .split(separator)
+        .map(|cell| cell.trim_matches([' ', '"']));
+    let has_numbers = cells.skip(1).any(|cell| is_number(cell) || is_time(cell));
+    // A label such as `#general` has no space after the sign.
+    if text.starts_with([' ', '\t', '#']) {
+        !fits || !has_numbers
+    } else {
+        !fits && !has_numbers
+    }
+}
 
 /// The columns of one file that tell remarks from rows.
 pub(crate) struct RemarkFinder {

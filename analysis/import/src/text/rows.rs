@@ -8,6 +8,7 @@ use telegraft_formats::csv_reader::{Block, Cause, Record};
 use crate::error::Refusal;
 use crate::line::Line;
 use crate::text::files::Source;
+use crate::text::remarks::is_marked_remark;
 
 /// The most lines with totals and remarks. Their numbers stay in memory.
 const MAX_SKIPPED: usize = 1_000_000;
@@ -146,8 +147,12 @@ impl Sieve<'_> {
     #[inline(always)]
     fn is_data(&mut self, source: &Source<'_>, row: &Row<'_>, skip: Skip) -> Result<bool, Refusal> {
         if let Some(cause) = row.fields.error() {
-            self.skipped
-                .add_if_cut_off(row.line(source), cause.clone())?;
+            if is_marked_remark(source, row, false) {
+                self.skipped.add_remark(row.line(source))?;
+            } else {
+                self.skipped
+                    .add_if_cut_off(row.line(source), cause.clone())?;
+            }
             return Ok(false);
         }
         let remarks = &source.remarks;
@@ -159,7 +164,10 @@ impl Sieve<'_> {
             Ok(()) => skip,
             Err(_) => Skip::CommentsAndTotals,
         };
-        if skip != Skip::Nothing && remarks.is_comment(source, row, &width) {
+        if skip != Skip::Nothing
+            && (is_marked_remark(source, row, width.is_ok())
+                || remarks.is_comment(source, row, &width))
+        {
             self.skipped.add_remark(row.line(source))?;
         } else if skip == Skip::CommentsAndTotals
             && let Some(position) = remarks.total_position(row)

@@ -140,6 +140,12 @@ impl<'b> Record<'b> {
         &self.text[widened(&self.place.bytes)]
     }
 
+    /// Its first line as the file has it. A bad record has one too.
+    pub fn first_line(&self) -> &'b str {
+        let rest = &self.text[self.place.bytes.start as usize..];
+        rest.split(['\n', '\r']).next().unwrap_or_default()
+    }
+
     /// Returns a field; an empty one if the record has fewer.
     #[inline(always)]
     pub(super) fn field(&self, index: usize) -> &'b str {
