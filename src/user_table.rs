@@ -14,7 +14,7 @@ pub(crate) struct UserTableArgs {
     /// What the columns mean, such as rate=tps,replicas=nodes,unit=ms.
     ///
     /// The meanings are replicas, clients, load, label, trial, rate, errors, successes, latency, mean, p50, p90, p95, p99, p99.9,
-    /// ignore, and time for the start of a request, or for its end under a name such as end_time. Common names are recognized without this option. unit=s, ms, us or ns is for latencies that have no unit.
+    /// ignore, measured for any other column that is no setting, and time for the start of a request, or for its end under a name such as end_time. Common names are recognized without this option. unit=s, ms, us or ns is for latencies that have no unit.
     #[arg(long, value_name = "MEANING=NAME,…", help_heading = HEADING)]
     columns: Vec<String>,
     /// What one row is; needed for request logs other than JMeter's.
@@ -74,6 +74,11 @@ impl UserTableArgs {
             Decimal::Point => '.',
             Decimal::Comma => ',',
         });
+        let arguments = std::env::args_os().skip(1);
+        choices.command = vec!["telegraft".to_owned()];
+        choices
+            .command
+            .extend(arguments.map(|word| word.display().to_string()));
         Ok(choices)
     }
 }

@@ -283,22 +283,21 @@ impl Case {
         command.output().expect("the program runs")
     }
 
-    /// Expects a refusal for each ambiguity, and follows its advice. Returns the rows and warnings.
+    /// Expects one refusal for all ambiguities, and runs its command. Returns the rows and warnings.
     fn follow_advice(&self, dir: &Path, mut arguments: Vec<String>) -> (Vec<Value>, String) {
-        if self.has_metric_rows {
+        let lacks_mark = self.has_three_decimals && [self.separator, self.mark] != [",", "."];
+        if self.has_metric_rows || lacks_mark {
             let message = refusal(&self.table(dir, &arguments));
+            assert_eq!(message.contains("<MARK>"), lacks_mark, "{message}");
             let (_, advised) = message.split_once("telegraft table ").expect(&message);
-            arguments = shlex::split(advised).expect(&message);
-        }
-        if self.has_three_decimals && [self.separator, self.mark] != [",", "."] {
-            let message = refusal(&self.table(dir, &arguments));
-            let advised = if self.mark == "." {
-                "--decimal point"
-            } else {
-                "--decimal comma"
-            };
-            assert!(message.contains(advised), "{message}");
-            arguments.extend(advised.split(' ').map(str::to_owned));
+            let answered = advised
+                .replace("<MARK>", if self.mark == "." { "point" } else { "comma" })
+                .replace("<METRIC>", "http_req_duration");
+            arguments = shlex::split(&answered).expect(&message);
+            // `table` adds the layout again.
+            if let Some(at) = arguments.iter().position(|word| word == "--format") {
+                arguments.drain(at..at + 4);
+            }
         }
         let output = self.table(dir, &arguments);
         let warnings = String::from_utf8_lossy_owned(output.stderr);

@@ -149,6 +149,48 @@ fn a_doubtful_table_is_refused_with_the_cure() {
     }
 }
 
+/// Returns the arguments of the command with which a refusal ends.
+fn advised(refusal: &str) -> &str {
+    let (_, arguments) = refusal.rsplit_once("\n  telegraft ").expect(refusal);
+    arguments
+}
+
+#[test]
+fn one_command_answers_all_questions_and_averages_nothing() {
+    let table = "run,nodes,in rate,tps,p50,p90,p95,p99\n\
+        1,3,7000,6900,2,-1,-1,-1\n2,3,8000,7900,3,-1,-1,-1\n3,5,7000,6800,4,-1,-1,-1\n\
+        4,3,7000,6700,2,-1,-1,-1\n5,5,8000,7600,5,-1,-1,-1\n";
+    let done = report(table, &[]);
+    let refusal = done.then("table --format csv --no-ci --metric throughput,p50 -- mine.csv");
+    let command = advised(&refusal);
+    assert!(
+        done.then(command).contains("<UNIT>\" is neither"),
+        "{command}"
+    );
+
+    let command = command.replace("<UNIT>", "s");
+    let apart = done.then(&command);
+    for row in ["6800,2000,", "7900,3000,", "6800,4000,", "7600,5000,"] {
+        assert!(apart.contains(row), "{apart}");
+    }
+    let averaged = done.then(&command.replace("label=", "measured="));
+    assert!(averaged.contains("\n5,7200,"), "{averaged}");
+}
+
+#[test]
+fn a_log_is_asked_for_its_kind_its_latency_and_its_unit_at_once() {
+    let rows: String = (1..=40).map(|took| format!("put,{took}\n")).collect();
+    let done = report(&format!("op,took\n{rows}"), &[]);
+    let refusal = done.then("table mine.csv --format csv --metric count,p50");
+    let command = advised(&refusal).replace("<UNIT>", "s");
+    assert!(
+        done.then(&command).contains("there is no column"),
+        "{command}"
+    );
+    let shown = done.then(&command.replace("<NAME>", "took"));
+    assert!(shown.contains("40,20000,"), "{shown}");
+}
+
 #[test]
 fn labels_stay_text() {
     let done = report("=<i>\\evil,tps\n=1+1,5\n<i>\\evil|\u{1b},7\n", &[]);

@@ -7,15 +7,53 @@ use telegraft_formats::csv_reader::Cause;
 use telegraft_formats::workload::trace::start_times::StartError;
 
 use crate::line::{Line, list_lines};
-use crate::names::choices::option;
+use crate::names::choices::{MEASURED, option};
 use crate::names::words::{Meaning, Unit};
 
 const EXPECTED_FORMAT: &str = "`telegraft report` reads a table with one row per run, such as replicas,clients,ops_per_s,p50_ms";
 
-/// Why a table is refused.
+/// Why a table is refused: all that is open, and a command with room for the answers.
 #[derive(Debug, thiserror::Error)]
-#[error(transparent)]
-pub struct TableError(#[from] Refusal);
+pub struct TableError {
+    /// There is at least one.
+    pub(crate) refusals: Vec<Refusal>,
+    /// The placeholders in the `command`.
+    pub(crate) placeholders: Vec<&'static str>,
+    /// It is quoted for a shell. `None` if no option helps.
+    pub(crate) command: Option<String>,
+}
+
+impl From<Refusal> for TableError {
+    fn from(refusal: Refusal) -> TableError {
+        TableError {
+            refusals: vec![refusal],
+            placeholders: Vec::new(),
+            command: None,
+        }
+    }
+}
+
+impl fmt::Display for TableError {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let [only] = &self.refusals[..] {
+            write!(out, "{only}")?;
+        } else {
+            write!(out, "{} questions are open:", self.refusals.len())?;
+            for refusal in &self.refusals {
+                write!(out, "\n- {refusal}")?;
+            }
+        }
+        match (&self.command, &self.placeholders[..]) {
+            (None, _) => Ok(()),
+            (Some(command), []) => write!(out, "\nCheck this command, and run it:\n  {command}"),
+            (Some(command), placeholders) => write!(
+                out,
+                "\nReplace {} in this command, and run it:\n  {command}",
+                placeholders.join(" and ")
+            ),
+        }
+    }
+}
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Refusal {
@@ -30,20 +68,34 @@ pub(crate) enum Refusal {
     #[error("{0:?} has no data rows: leave it out")]
     EmptyFile(PathBuf),
     #[error(
-        "line {0}, column {1:?}: {2:?} may have a decimal mark or a thousands separator. Add --decimal point or --decimal comma"
+        "line {0}, column {1:?}: {2:?} may have a decimal mark or a thousands separator. Choose --decimal point or --decimal comma"
     )]
     DecimalMark(Line, String, String),
     #[error("line {0}: {1}")]
     Line(Line, Cause),
     #[error("line {0}: {1}. Correct the line, or delete it")]
     Width(Line, Cause),
-    #[error("line {0}: {1}. If it is one number with a decimal comma, add --decimal comma")]
-    SplitNumber(Line, Cause),
     #[error(
-        "line {0}, column {1:?}: {2}. Correct the cell, empty it if the value is missing, or leave the column out with {option}",
+        "line {0}: {1}. If it is one number with a decimal comma, use --decimal comma. Otherwise correct the line"
+    )]
+    SplitNumber(Line, Cause),
+    #[error("line {0}, column {1:?}: {2}. Correct the cell, or empty it if the value is missing")]
+    Cell(Line, String, Cause),
+    #[error(
+        "line {0}, column {1:?}: {2}. The command leaves the column out. To keep it, correct the cell, or empty it if the value is missing, and remove {option}",
         option = option(Meaning::Ignore, .1)
     )]
-    Cell(Line, String, Cause),
+    MetricCell(Line, String, Cause),
+    #[error(
+        "line {0}, column {1:?}: {2}. The command reads the column as names. To read numbers, correct the cell, and remove {option}",
+        option = option(Meaning::Label, .1)
+    )]
+    CountCell(Line, String, Cause),
+    #[error(
+        "line {0}, column {1:?}: {2} looks like a Unix time, and is too long for a latency. Add a column latency_ms with the time from each request to its response, and leave this one out with {option}",
+        option = option(Meaning::Ignore, .1)
+    )]
+    UnixTime(Line, String, String),
     #[error("there is no column {0:?}. The columns are: {1}")]
     NoColumn(String, String),
     #[error("the name {0:?} appears twice in the header: rename one")]
@@ -64,18 +116,19 @@ pub(crate) enum Refusal {
     )]
     Transposed(String),
     #[error(
-        "found no throughput or latency column. {EXPECTED_FORMAT}, saved as CSV. Name others with --columns rate=NAME,latency=NAME. The columns are: {0}"
+        "found no throughput or latency column. {EXPECTED_FORMAT}, saved as CSV. Name a latency with latency=, or change that to rate= for a throughput. The columns are: {0}"
     )]
-    NoMetric(String),
+    /// The second field is a column that may have the result.
+    NoMetric(String, Option<String>),
     #[error(
-        "found no throughput or latency column. If a time is the result, name it, for example with {option}. The columns are: {1}",
+        "found no throughput or latency column. If a time is the result, name it, for example with {option}. For a throughput, change latency= to rate=. The columns are: {1}",
         option = option(Meaning::Latency, .0)
     )]
     OnlyTimes(String, String),
     #[error("{0:?} may not be in ops/s: convert the column, and name it ops_per_s")]
     OtherScale(String),
     #[error(
-        "column {0:?} has the unit {1:?}. Convert rates to ops/s, and give a latency its unit in the header or the cell, as in 2.3ms. If the unit belongs to another column, add {option}",
+        "column {0:?} has the unit {1:?}. Convert rates to ops/s, and give a latency its unit in the header or the cell, as in 2.3ms. If the unit belongs to another column, choose {option}",
         option = option(Meaning::Ignore, .0)
     )]
     OtherUnit(String, String),
@@ -84,13 +137,18 @@ pub(crate) enum Refusal {
     )]
     NoUnit(Line, String),
     #[error(
-        "this looks like a request log. Say what each row is: --each-row request gives the count, mean and percentiles of {0:?}, and --each-row trial treats each row as a whole run"
+        "a latency needs a unit, unless its name has one: s, ms, us or ns. For a throughput, remove unit="
     )]
-    Requests(String),
+    NoUnitOfUnknownLatency,
+    #[error(
+        "this looks like a request log. --each-row request gives the count, mean and percentiles of the latencies. If each row is a whole run, change that to --each-row trial"
+    )]
+    Requests,
     #[error(
         "found no column with the latency of each request. Name it with --columns latency=NAME. The columns are: {0}"
     )]
-    NoRequestLatency(String),
+    /// The second field is a column that may have the latency.
+    NoRequestLatency(String, Option<String>),
     #[error("line {0}, column {1:?}: {2}. Correct the cell, or empty it if the request failed")]
     RequestCell(Line, String, Cause),
     #[error("line {0}, column {1:?}: {2}")]
@@ -98,19 +156,23 @@ pub(crate) enum Refusal {
     #[error("line {1}: requests start in more than {0} different minutes. Report a shorter log")]
     TooManyMinutes(usize, Line),
     #[error(
-        "--columns time=NAME names the start of each request. Add --each-row request, or leave time= out"
+        "--columns time=NAME names the start of each request. Use --each-row request, or leave time= out"
     )]
     TimeOfTrials,
     #[error(
-        "it has a row for each metric, so it is no request log until you select one. Column {column:?} has metrics such as {metrics}. If all are latencies of different requests, add {option}. If {metric:?} is the latency in {unit}, run this, or `plot` with the same options: telegraft table {arguments}",
+        "it has a row for each metric, so it is no request log until you select one with --where, in `table` or `plot`. Column {column:?} has metrics such as {listed}. If all are latencies of different requests, change --where to {option}",
         option = option(Meaning::Label, .column)
     )]
     MetricRows {
+        /// The column with the names of the metrics.
         column: String,
-        metrics: String,
-        metric: String,
-        unit: Unit,
-        arguments: String,
+        /// The column with their values.
+        values: String,
+        listed: String,
+        /// The metric that the user has selected.
+        selected: Option<String>,
+        /// The metric that is most likely a latency.
+        likeliest: String,
     },
     #[error(
         "the labels {1:?} split the requests into more than {0} configurations. Drop one with --columns ignore=NAME"
@@ -123,8 +185,9 @@ pub(crate) enum Refusal {
     )]
     TooManySkipped(usize, Line),
     #[error(
-        "this looks like a time series. {EXPECTED_FORMAT}. If each row is a run, say so with {option}",
-        option = option(Meaning::Ignore, .0)
+        "this looks like a time series. {EXPECTED_FORMAT}. If its rows are trials, choose {ignore}. If that column is a setting, choose {label}",
+        ignore = option(Meaning::Ignore, .0),
+        label = option(Meaning::Label, .0)
     )]
     TimeSeries(String),
     #[error("no row has a throughput or a latency. {EXPECTED_FORMAT}")]
@@ -132,9 +195,10 @@ pub(crate) enum Refusal {
     #[error("no run has a result: each has failed, or is not selected")]
     NoResult,
     #[error(
-        "column {0:?} seems to have merged cells, which a spreadsheet saves as empty ones: lines {lines}. Fill each with its label. If an empty cell is a value of its own, such as a baseline, add {option}",
+        "column {0:?} seems to have merged cells, which a spreadsheet saves as empty ones: lines {lines}. Fill each with its label. If an empty cell is a value of its own, such as a baseline, choose {label}. If the column only has remarks, choose {ignore}",
         lines = list_lines(.1),
-        option = option(Meaning::Label, .0)
+        label = option(Meaning::Label, .0),
+        ignore = option(Meaning::Ignore, .0)
     )]
     MergedCells(String, Vec<Line>),
     #[error("{0}")]
@@ -144,7 +208,7 @@ pub(crate) enum Refusal {
     #[error("--where selects the trial {1:?}, but column {0:?} has no such trial")]
     NoTrial(String, String),
     #[error(
-        "it has more than {0} {1}. If each row is one request, add --each-row request. Otherwise, {EXPECTED_FORMAT}"
+        "it has more than {0} {1}. If each row is one request, use --each-row request. Otherwise, {EXPECTED_FORMAT}"
     )]
     TooMany(usize, &'static str),
     #[error("it has more than {0} {1}. Remove the columns that the report does not need")]
@@ -161,10 +225,8 @@ pub(crate) struct UnclearColumns {
     /// Completes the sentence `"NAME" …`.
     pub(crate) evidence: &'static str,
     pub(crate) names: Vec<String>,
-    /// The columns that would be unclear next, once these are ignored.
-    pub(crate) further_names: Vec<String>,
-    /// Those of the `names` that read like failed operations.
-    pub(crate) error_names: Vec<String>,
+    /// Whether the columns are of use as metrics. Otherwise they are settings or left out.
+    pub(crate) may_be_metrics: bool,
 }
 
 impl fmt::Display for UnclearColumns {
@@ -174,20 +236,16 @@ impl fmt::Display for UnclearColumns {
         if !others.is_empty() {
             write!(out, ". The same holds for {others:?}")?;
         }
+        let instead = if self.may_be_metrics {
+            options(MEASURED, &self.names)
+        } else {
+            options(Meaning::Ignore, &self.names)
+        };
+        let subject = if others.is_empty() { "it" } else { "each" };
         write!(
             out,
-            ". If it is a setting, add {}. If it is measured, add {}",
-            options(Meaning::Label, &self.names),
-            options(
-                Meaning::Ignore,
-                &[&self.names[..], &self.further_names].concat()
-            )
-        )?;
-        if !self.error_names.is_empty() {
-            let errors = options(Meaning::Errors, &self.error_names);
-            write!(out, ". If it counts failed operations, add {errors}")?;
-        }
-        Ok(())
+            ". The command reads {subject} as a setting (label). If it is measured, change that to {instead}"
+        )
     }
 }
 
@@ -213,7 +271,7 @@ impl fmt::Display for RepeatedTrials {
         match &self.missed_setting {
             Some(name) => {
                 let label = option(Meaning::Label, name);
-                write!(out, "If {name:?} is a setting, add {label}. ")?;
+                write!(out, "If {name:?} is a setting, use {label}. ")?;
             }
             None => write!(
                 out,
@@ -224,12 +282,12 @@ impl fmt::Display for RepeatedTrials {
         if self.is_chosen {
             write!(out, "To average them, replace trial= by {ignore}")
         } else {
-            write!(out, "To average them, add {ignore}")
+            write!(out, "To average them, choose {ignore} instead")
         }
     }
 }
 
-fn options(meaning: Meaning, names: &[String]) -> String {
+fn options(meaning: impl fmt::Display + Copy, names: &[String]) -> String {
     let all: Vec<String> = names.iter().map(|name| option(meaning, name)).collect();
     all.join(" ")
 }

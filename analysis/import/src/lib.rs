@@ -15,6 +15,7 @@
 //! | `meanings`, `metric_rows` | the meaning of each column by its name, and files with a row for each metric |
 //! | `runs` | tables with one row per run |
 //! | `logs` | request logs |
+//! | `questions` | all that a refused table leaves open, and the command for the answers |
 
 mod columns;
 mod error;
@@ -23,6 +24,7 @@ mod logs;
 mod meanings;
 mod metric_rows;
 mod names;
+mod questions;
 mod runs;
 mod text;
 
@@ -53,6 +55,7 @@ pub use logs::timeline::Pause;
 use logs::{jmeter, requests};
 pub use names::choices::{Choices, ChoicesError, RowKind, option, path_argument};
 use names::paths::answers_to;
+pub use names::series::Series;
 pub use names::words::{Meaning, Unit};
 pub use runs::flaws::Flaw;
 use runs::labels;
@@ -91,16 +94,20 @@ impl RunTable {
     /// Reads one or more files as one table.
     ///
     /// # Errors
-    /// A column or a cell is ambiguous, or the rows are not runs.
+    /// A column or a cell is ambiguous, or the rows are not runs. The error lists all that is open.
     pub fn read(paths: &[PathBuf], choices: &Choices) -> Result<RunTable, TableError> {
-        RunTable::read_in_blocks(paths, choices, passes::BLOCK_BYTES)
+        let read =
+            |choices: &Choices| RunTable::read_in_blocks(paths, choices, passes::BLOCK_BYTES);
+        read(choices).map_err(|first| {
+            questions::collect(first, paths, choices, |assumed| read(assumed).err())
+        })
     }
 
     fn read_in_blocks(
         paths: &[PathBuf],
         choices: &Choices,
         block_bytes: usize,
-    ) -> Result<RunTable, TableError> {
+    ) -> Result<RunTable, Refusal> {
         let (sources, columns) = files::open(paths, choices, block_bytes)?;
         let is_jmeter_log = jmeter::is_log(&sources, &columns, choices);
         Ok(match choices.each_row {

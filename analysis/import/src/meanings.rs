@@ -6,11 +6,12 @@ use std::collections::HashSet;
 use telegraft_formats::csv_reader::{normal_name, truncated};
 use telegraft_formats::workload::printable;
 
-use crate::columns::cell::{MAX_LABEL_CHARS, begins_number, is_number, is_too_long};
+use crate::columns::cell::{MAX_LABEL_CHARS, begins_number, is_number, is_time, is_too_long};
 use crate::columns::column::{Basis, Column, having};
 use crate::error::Refusal;
 use crate::names::choices::{Choices, RowKind};
 use crate::names::paths::are_trial_numbers;
+use crate::names::series::Series;
 use crate::names::words::{Meaning, Words, is_missing, unit};
 use crate::text::cells::Cells;
 use crate::text::files::PATH_PREFIX;
@@ -33,7 +34,11 @@ pub(crate) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal
         }
         assign_by_name(column, choices)?;
     }
-    if let Some((_, name)) = choices.names.iter().find(|(_, name)| !names.contains(name)) {
+    let chosen = choices.names.iter().map(|(_, name)| name);
+    if let Some(name) = chosen
+        .chain(&choices.measured)
+        .find(|name| !names.contains(*name))
+    {
         return Err(Refusal::NoColumn(name.clone(), listed_names));
     }
     resolve_repeated_paths(columns);
@@ -42,8 +47,15 @@ pub(crate) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal
     if choices.each_row != Some(RowKind::Request) {
         ignore_false_latencies(columns);
     }
+    for column in columns.iter_mut() {
+        if column.basis == Basis::ByName && choices.is_measured(&column.name) {
+            column.basis = Basis::Measured;
+        }
+    }
     name_series(columns);
-    check_units(columns)?;
+    if !choices.is_unit_assumed {
+        check_units(columns)?;
+    }
     if having(columns, Meaning::is_rate_or_latency).count() == 0 {
         return Err(explain_missing_metrics(columns, choices, listed_names));
     }
@@ -64,9 +76,25 @@ fn explain_missing_metrics(columns: &[Column], choices: &Choices, listed_names: 
     });
     match time_column {
         Some(time) => Refusal::OnlyTimes(time.name.clone(), listed_names),
-        None if is_request_log => Refusal::NoRequestLatency(listed_names),
-        None => Refusal::NoMetric(listed_names),
+        None if is_request_log => {
+            Refusal::NoRequestLatency(listed_names, last_measurement(columns))
+        }
+        None => Refusal::NoMetric(listed_names, last_measurement(columns)),
     }
+}
+
+/// Returns the name of the last unknown column with numbers. Scripts write their results last.
+pub(crate) fn last_measurement(columns: &[Column]) -> Option<String> {
+    let has_numbers = |column: &Column| {
+        column
+            .texts
+            .iter()
+            .any(|text| is_number(text) || is_time(text))
+    };
+    let last = columns
+        .iter()
+        .rfind(|column| column.is_unknown() && has_numbers(column));
+    last.map(|column| column.name.clone())
 }
 
 /// Lists the columns for a message.
@@ -94,7 +122,7 @@ fn assign_by_name(column: &mut Column, choices: &Choices) -> Result<(), Refusal>
         && present_cells.all(|text| text.starts_with(char::is_alphabetic));
     if choices.explicit_meaning(&column.name).is_some() {
         column.basis = Basis::Chosen;
-    } else if column.is_from_path {
+    } else if column.is_from_path && !choices.is_measured(&column.name) {
         if choices.meaning(column.name.trim_start_matches(PATH_PREFIX)) == Some(Meaning::Trial) {
             // Seeds are arbitrary numbers.
             column.meaning = if are_trial_numbers(&column.texts) || words.has("seed") {
@@ -112,7 +140,7 @@ fn assign_by_name(column: &mut Column, choices: &Choices) -> Result<(), Refusal>
         // `failures` may name the faults, and `media` the disks.
         column.meaning = Meaning::Ignore;
     } else if column.meaning.is_rate_or_latency() {
-        column.series = words.series();
+        column.series = Series::new(words.series(), &column.name);
         if column.meaning == Meaning::Rate && !words.is_rate() {
             column.basis = Basis::Guessed;
         }
@@ -238,7 +266,7 @@ fn ignore_false_latencies(columns: &mut [Column]) {
         let is_copy = latencies[..at].iter().any(|other| {
             other.meaning == column.meaning
                 && other.unit == column.unit
-                && other.series == column.series
+                && other.series.key_words() == column.series.key_words()
                 && other.texts == column.texts
         });
         if column.basis == Basis::Chosen {
@@ -262,7 +290,10 @@ fn name_series(columns: &mut [Column]) {
         let rivals: Vec<&Column> = columns
             .iter()
             .filter(|other| other.name != column.name)
-            .filter(|other| other.meaning == column.meaning && other.series == column.series)
+            .filter(|other| {
+                other.meaning == column.meaning
+                    && other.series.key_words() == column.series.key_words()
+            })
             .collect();
         if rivals.is_empty() || !column.meaning.is_rate_or_latency() {
             continue;
@@ -275,7 +306,8 @@ fn name_series(columns: &mut [Column]) {
         }
     }
     for at in renamed {
-        columns[at].series = normal_name(&columns[at].name);
+        let name = &columns[at].name;
+        columns[at].series = Series::new(normal_name(name), name);
     }
 }
 

@@ -7,9 +7,8 @@ use telegraft_formats::workload::printable;
 use crate::columns::cell::{is_time, is_too_long};
 use crate::columns::column::{Basis, Column};
 use crate::error::Refusal;
-use crate::names::choices::{Choices, RowKind, path_argument};
-use crate::names::words::{Meaning, Unit, Words};
-use crate::text::files::Source;
+use crate::names::choices::Choices;
+use crate::names::words::{Meaning, Words};
 use crate::text::long_form::{METRICS, VALUES};
 
 /// The most metrics that a message lists.
@@ -67,58 +66,22 @@ impl<'c> MetricRows<'c> {
         })
     }
 
-    /// Asks for a selection, with a command for the first metric that is named like a time.
-    pub(crate) fn refusal(&self, sources: &[Source<'_>], choices: &Choices) -> Refusal {
+    /// Asks for a selection.
+    pub(crate) fn refusal(&self, choices: &Choices) -> Refusal {
         let metrics = &self.names.texts;
-        let metric = self.selected(choices).map(|selected| selected.name);
-        let first_time_metric = metrics.iter().find(|name| names_time(name));
-        let first_besides_rates = metrics
-            .iter()
-            .find(|name| !Words::split(name).may_be_rate());
-        let metric = metric
-            .as_ref()
-            .or(first_time_metric)
-            .or(first_besides_rates)
-            .unwrap_or(&metrics[0]);
-        let unit = Words::split(metric)
-            .unit()
-            .or(choices.unit)
-            .unwrap_or(Unit::Ms);
-
-        let mut suggested = choices.clone();
-        let reassigned = [&self.names.name, &self.values.name].map(|name| normal_name(name));
-        suggested
-            .names
-            .retain(|(meaning, name)| !meaning.is_rate_or_latency() && !reassigned.contains(name));
-        suggested
-            .names
-            .push((Meaning::Latency, self.values.name.clone()));
-        suggested.unit = Some(unit);
-        suggested.each_row = Some(RowKind::Request);
-        let mut words: Vec<String> = sources
-            .iter()
-            .map(|source| path_argument(source.path))
-            .collect();
-        words.extend(suggested.arguments());
-        words.extend([
-            "--where".to_owned(),
-            format!("{}={metric}", self.names.name),
-        ]);
-        let words: Vec<String> = words.iter().map(|word| printable(word)).collect();
-
         let mut listed = Vec::new();
         for name in metrics.iter().map(|name| printable(&truncated(name))) {
             if listed.len() < MAX_LISTED && !listed.contains(&name) {
                 listed.push(name);
             }
         }
+        let first_time = metrics.iter().find(|name| names_time(name));
         Refusal::MetricRows {
             column: self.names.name.clone(),
-            metrics: listed.join(", "),
-            metric: truncated(metric),
-            unit,
-            arguments: shlex::try_join(words.iter().map(String::as_str))
-                .expect("printable text has no NUL byte"),
+            values: self.values.name.clone(),
+            listed: listed.join(", "),
+            selected: self.selected(choices).map(|selected| selected.name),
+            likeliest: first_time.unwrap_or(&metrics[0]).clone(),
         }
     }
 }

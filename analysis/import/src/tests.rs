@@ -9,7 +9,8 @@ use rayon::ThreadPoolBuilder;
 use super::*;
 
 /// Lines that are no ordinary request. Some are skipped, and some are errors.
-const ODD_LINES: [&[u8]; 12] = [
+const ODD_LINES: [&[u8]; 13] = [
+    b"# a 5\" disk, again",
     b"",
     b"# a comment",
     b"total,1,1,,,",

@@ -59,6 +59,7 @@ fn settings_with_similar_names_still_split_the_runs() {
         "trial,leader,tps 1,near,91 2,near,83 1,far,77 2,far,69",
         "trial,leader_timeout_ms,tps 1,150,91 2,150,83 3,300,77 4,300,69",
         "trial,nodes,leader,tps 1,3,a,91 2,3,a,83 3,5,b,77 4,5,b,69",
+        "run,kill_leader,tps 1,false,91 2,false,83 3,true,77 4,true,69",
         "leader,tps near,91 near,83 far,77 far,69",
     ] {
         assert_eq!(rates(&query(&write(dir.path(), lines))), "87 73", "{lines}");

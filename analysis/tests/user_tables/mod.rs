@@ -71,7 +71,8 @@ fn a_rate_is_never_offered_as_a_latency() {
             report(&format!("clients,read_s,{rate}\n1,4.1,31.3\n4,1.7,77.1\n")).unwrap_err();
         assert!(error.to_string().contains("latency=\"read_s\""), "{error}");
         let error = report(&format!("clients,{rate}\n1,31.3\n4,77.1\n")).unwrap_err();
-        assert!(!error.to_string().contains("latency=\""), "{error}");
+        let offer = format!("latency={rate:?}");
+        assert!(!error.to_string().contains(&offer), "{error}");
     }
     for (name, is_offered) in [
         ("bytes_per_ms", false),
@@ -80,6 +81,44 @@ fn a_rate_is_never_offered_as_a_latency() {
     ] {
         let text = report(&format!("clients,tps,{name}\n1,90,31.3\n4,80,77.1\n")).unwrap();
         assert_eq!(text.contains("--columns latency="), is_offered, "{name}");
+    }
+}
+
+#[test]
+fn a_unix_time_is_no_latency() {
+    let dir = tempfile::tempdir().unwrap();
+    for (unit, time) in [
+        ("s", "1770000000.25"),
+        ("ms", "1770000000"),
+        ("ms", "1770000000250"),
+        ("ns", "1770000000250000000"),
+    ] {
+        let runs = query(&trials::write(
+            dir.path(),
+            &format!("response_time_{unit} {time}"),
+        ));
+        for file in [trials::as_log(runs.clone()), runs] {
+            assert!(trials::refusal(&file).contains("Unix time"), "{time}");
+        }
+    }
+    let slow = query(&trials::write(dir.path(), "latency_ns 1770000000"));
+    assert_eq!(
+        trials::column(&table(&slow, "", "", ""), "latency_ms"),
+        "1770"
+    );
+}
+
+#[test]
+fn a_word_with_a_digit_stays_whole_in_a_heading_and_keeps_its_key() {
+    let dir = tempfile::tempdir().unwrap();
+    for (name, metric, key) in [
+        ("e2e_latency_ms", "e2e-latency", "latency_e2_e_ms"),
+        ("E2E p99 (ms)", "e2e-p99", "p99_e2_e_ms"),
+        ("v2ReadLatencyMs", "v2-read-latency", "latency_v2_read_ms"),
+    ] {
+        let path = dir.path().join("mine.csv");
+        fs::write(&path, format!("{name}\n316\n")).unwrap();
+        assert_eq!(table(&query(&path), "", "", metric)[0][key], 316, "{name}");
     }
 }
 

@@ -1,5 +1,7 @@
 //! Totals and merged cells are neither runs nor labels, and a label that sounds like a total stays.
 
+use std::fs;
+
 use super::trials::{as_log, column, following, rates, refusal, write};
 use crate::query::{query, table};
 
@@ -40,6 +42,48 @@ fn only_the_option_in_the_error_accepts_cells_that_look_merged() {
     ] {
         let message = refusal(&query(&write(dir.path(), lines)));
         assert!(message.contains("merged cells"), "{message}");
+    }
+}
+
+#[test]
+fn sparse_remarks_can_be_ignored() {
+    let dir = tempfile::tempdir().unwrap();
+    let remarks = query(&write(dir.path(), "memo,tps cold,80 ,90 noisy,70 ,92"));
+    assert_eq!(rates(&following(&remarks, "ignore")), "83");
+}
+
+#[test]
+fn comments_and_the_headers_of_appended_files_are_skipped() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("mine.csv");
+    let write_around = |line: &str| {
+        let text = format!("room,tps,p99_ms\r\na,90,4\r\n{line}\r\na,80,4\r\n");
+        fs::write(&path, text).unwrap();
+        query(&path)
+    };
+    for line in [
+        "# repeated, after the reboot",
+        "# repeated, 2 hours later, by hand",
+        "# with 3, 5, 7, 9 nodes",
+        "#again, by hand",
+        "# on the 5\" disk",
+        "# called \"fast\", but slow",
+        "# so,\"open",
+        "\u{feff}room,tps,p99_ms",
+        "\u{feff}\"room\",\"tps\",\"p99_ms\"",
+    ] {
+        assert_eq!(rates(&write_around(line)), "85", "{line}");
+    }
+    assert_eq!(rates(&write_around("#general,2110,9.1")), "85 2110");
+    for broken in [
+        "#general,2110",
+        "#general,2110,9\"1",
+        "# a,\"\r\na,70,4\r\n\"",
+    ] {
+        assert!(
+            refusal(&write_around(broken)).contains("line 3"),
+            "{broken}"
+        );
     }
 }
 

@@ -43,10 +43,14 @@ pub(super) fn refusal(query: &Query) -> String {
 /// Adds all options of a refusal that give a column this meaning.
 pub(super) fn following(query: &Query, meaning: &str) -> Query {
     let message = refusal(query);
-    let words = message.split([' ', '.']).map(|word| word.replace('"', ""));
-    let pairs: Vec<String> = words
+    let words = message
+        .split([' ', '.', '\n'])
+        .map(|word| word.replace('"', ""));
+    let mut pairs: Vec<String> = words
         .filter(|word| word.starts_with(&format!("{meaning}=")))
         .collect();
+    pairs.sort();
+    pairs.dedup();
     assert!(!pairs.is_empty(), "{message}");
     let mut choices: Choices = pairs.join(",").parse().unwrap();
     choices.each_row = query.choices.as_ref().unwrap().each_row;
@@ -85,6 +89,17 @@ fn an_unclear_column_is_refused_with_advice_that_works() {
             "90 70 60 40",
             "80 60",
         ),
+        // A number that counts the runs of several configurations is no evidence.
+        (
+            "run,nodes,input,tps 1,3,70000,69 2,3,80000,79 3,5,70000,68 4,3,70000,67 5,5,80000,76",
+            "68 68 79 76",
+            "72 72",
+        ),
+        // Neither is a name that may be that of a measurement.
+        ("epoch,tps 16,41 64,69 256,79", "41 69 79", "63"),
+        ("view,tps 12,41 24,69 48,79", "41 69 79", "63"),
+        ("failed,tps 0,90 1,80 1,82 2,68", "90 81 68", "80"),
+        ("election_timeouts,tps 150,90 300,80 300,82", "90 81", "84"),
         // The second count splits the trials once the first is ignored.
         (
             "nodes,tps,elections,terms 3,90,0,0 3,60,1,2 3,90,0,0 5,70,0,0 5,40,3,4 5,70,0,0",
@@ -94,8 +109,40 @@ fn an_unclear_column_is_refused_with_advice_that_works() {
     ] {
         let unclear = query(&write(dir.path(), lines));
         assert_eq!(rates(&following(&unclear, "label")), as_setting, "{lines}");
-        assert_eq!(rates(&following(&unclear, "ignore")), as_trials, "{lines}");
+        assert_eq!(
+            rates(&following(&unclear, "measured")),
+            as_trials,
+            "{lines}"
+        );
     }
+}
+
+#[test]
+fn nine_round_or_repeated_numbers_in_ten_get_a_question() {
+    let dir = tempfile::tempdir().unwrap();
+    for (last_two, is_refused) in [([5000, 5048], true), ([5031, 5048], false)] {
+        let offered = [5000, 8000, 5000, 7013, 8000, 6500, 7013, 5000].into_iter();
+        let rows: String = (offered.chain(last_two).zip(1..))
+            .map(|(rate, run)| format!(" {run},{},{rate},{}", 3 + run / 6, 4000 + run))
+            .collect();
+        let runs = query(&write(dir.path(), &format!("run,nodes,input,tps{rows}")));
+        assert_eq!(runs.table(&TableLayout::default()).is_err(), is_refused);
+    }
+}
+
+#[test]
+fn a_measured_column_stays_a_metric_and_errors_still_mark() {
+    let dir = tempfile::tempdir().unwrap();
+    let lines = "nodes,threads,failed,tps 3,10,0,90 3,20,0,80 5,40,0,70 5,20,8,60";
+    let measured = Query {
+        choices: Some("measured=threads,measured=failed".parse().unwrap()),
+        ..query(&write(dir.path(), lines))
+    };
+    let rows = table(&measured, "", "", "throughput threads");
+    assert_eq!(column(&rows, "ops_per_s"), "85 65");
+    assert_eq!(column(&rows, "other_threads"), "15 30");
+    assert_eq!(are_flagged(&rows), [false, true]);
+    assert!("measured=k,label=k".parse::<Choices>().is_err());
 }
 
 #[test]
@@ -113,6 +160,8 @@ fn ordinary_measurements_stay_metrics() {
             "nodes,run,tps,failures 3,1,90,0 3,2,80,1 3,3,70,2 5,1,60,0 5,2,50,1 5,3,40,2",
             "80 50",
         ),
+        ("nodes,tps,cpu 3,90,47 3,80,53 3,90,47 3,80,53", "85"),
+        (",tps 0,90 1,80 0,70 1,60", "75"),
         ("nodes,seed,tps 3,42,90 3,42,80 5,42,60 5,42,50", "85 55"),
         // A sweep with a lost trial, and one that stops early.
         (

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::HashMap;
 use std::iter::zip;
+use std::ops::Range;
 use std::sync::Arc;
 
 use telegraft_formats::csv_reader::number::{DecimalMark, real, whole};
@@ -15,11 +16,18 @@ use crate::columns::spelling;
 use crate::error::Refusal;
 use crate::line::Line;
 use crate::names::run_names;
+use crate::names::series::Series;
 use crate::names::words::{Meaning, Unit, Words, is_missing, unit};
 use crate::pick;
 
 /// No rate or latency is this large, and sums of smaller numbers stay finite.
 const TOO_LARGE: f64 = 1e18;
+
+/// No latency lasts this long: over 11 days.
+const TOO_LONG_MS: f64 = 1e9;
+
+/// The Unix times from 2001 to 2096, in seconds.
+const UNIX_SECONDS: Range<f64> = 1e9..4e9;
 
 /// Why a column has its meaning.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -29,6 +37,8 @@ pub enum Basis {
     ByName,
     /// The user has set the meaning with `--columns`.
     Chosen,
+    /// The user has said with `measured=` that it is no setting. Its name gives the meaning.
+    Measured,
     /// It is a standard column of JMeter, which has a fixed meaning.
     Standard,
     /// The meaning is an uncertain inference, which the report points out.
@@ -53,7 +63,7 @@ pub struct Column {
     /// Why it has this meaning.
     pub basis: Basis,
     /// The words that distinguish metrics with one meaning, such as `read`. May be empty.
-    pub series: String,
+    pub series: Series,
     /// The text of each row.
     pub texts: Vec<String>,
     /// The numeric value of each cell, if any. Latencies are in milliseconds.
@@ -255,6 +265,11 @@ impl Column {
         zip(&self.texts, &self.numbers).any(|(text, number)| number.is_none() && !is_missing(text))
     }
 
+    /// Whether the user has said what the column has, so that nothing may make it a setting.
+    pub fn is_decided(&self) -> bool {
+        matches!(self.basis, Basis::Chosen | Basis::Measured)
+    }
+
     /// Whether the column is ignored by inference, and not by the user's choice.
     pub fn is_unknown(&self) -> bool {
         self.meaning == Meaning::Ignore && self.basis != Basis::Chosen
@@ -262,14 +277,17 @@ impl Column {
 
     /// Whether the column has varying numbers with no known meaning, and is no index or timestamp.
     pub fn is_other_metric(&self) -> bool {
-        /// Unix times are greater, and the duration of a run is smaller.
-        const FIRST_TIMESTAMP: f64 = 1e9;
-        let words = self.words();
-        let is_index = self.name.starts_with(UNNAMED) || words.has("id index");
-        let is_timestamp = words.is_clock() && self.numbers[0] > Some(FIRST_TIMESTAMP);
-        let is_unassigned =
-            self.meaning == Meaning::Ignore && self.basis == Basis::ByName && !self.is_partial;
-        is_unassigned && self.varies() && !self.has_text() && !is_index && !is_timestamp
+        let is_index = self.name.starts_with(UNNAMED) || self.words().has("id index");
+        let is_metric = match self.basis {
+            Basis::ByName => !self.is_partial && !is_index && !self.has_timestamps(),
+            other => other == Basis::Measured,
+        };
+        self.meaning == Meaning::Ignore && is_metric && self.varies() && !self.has_text()
+    }
+
+    /// Whether the column has Unix times. The duration of a run is smaller.
+    pub(crate) fn has_timestamps(&self) -> bool {
+        self.words().is_clock() && self.numbers[0] > Some(UNIX_SECONDS.start)
     }
 
     /// Whether no number has a fraction.
@@ -416,10 +434,20 @@ impl Column {
     #[inline(always)]
     fn latency_ms(&self, text: &str, line: &Line, decimal: DecimalMark) -> Result<f64, Refusal> {
         let (digits, cell_unit) = split_unit(text);
-        let number = parse_amount(digits, decimal).map_err(|cause| self.bad_cell(cause, line))?;
-        match cell_unit.or(self.unit) {
-            Some(unit) => Ok(unit.to_ms(number)),
-            None => Err(Refusal::NoUnit(line.clone(), self.name.clone())),
+        let unit = cell_unit.or(self.unit);
+        let ms = match (parse_amount(digits, decimal), unit) {
+            (Ok(number), Some(unit)) => Ok(unit.to_ms(number)),
+            (Ok(_), None) => return Err(Refusal::NoUnit(line.clone(), self.name.clone())),
+            (Err(cause), _) => Err(cause),
+        };
+        match ms {
+            Ok(ms) if ms < TOO_LONG_MS => Ok(ms),
+            _ if real(digits, decimal).is_ok_and(is_unix_time) => Err(Refusal::UnixTime(
+                line.clone(),
+                self.name.clone(),
+                truncated(text),
+            )),
+            other => other.map_err(|cause| self.bad_cell(cause, line)),
         }
     }
 
@@ -438,6 +466,14 @@ fn parse_amount(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
         number if (0.0..TOO_LARGE).contains(&number) => Ok(number.abs()),
         _ => Err(Cause::OutOfRange(truncated(text))),
     }
+}
+
+/// Whether a number is a Unix time in s, ms, µs or ns.
+fn is_unix_time(number: f64) -> bool {
+    let units_per_second = [1.0, 1e3, 1e6, 1e9];
+    units_per_second
+        .iter()
+        .any(|units| UNIX_SECONDS.contains(&(number / units)))
 }
 
 /// Splits `2.3ms` into its number and its unit. Any other text stays whole.

@@ -161,7 +161,10 @@ impl Grouping {
     ) -> Result<Grouping, Refusal> {
         let latency_positions = positions(&columns, |column| column.meaning.is_latency());
         if latency_positions.is_empty() {
-            return Err(Refusal::NoRequestLatency(meanings::list_names(&columns)));
+            return Err(Refusal::NoRequestLatency(
+                meanings::list_names(&columns),
+                meanings::last_measurement(&columns),
+            ));
         }
         let mut is_constant_in_group = Vec::new();
         for column in &mut columns {

@@ -86,7 +86,10 @@ pub(crate) fn check_hidden_tails(
     let evidence =
         "would move the slowest requests into rows of their own, and so hide the tail latency";
     if let Some(unclear) = UnclearColumns::new(evidence, &unclear) {
-        return Err(Refusal::Unclear(unclear));
+        return Err(Refusal::Unclear(UnclearColumns {
+            may_be_metrics: false,
+            ..unclear
+        }));
     }
     for row in tails.iter().flat_map(|tail| &pooled.parts[tail.row]) {
         log.flaws[*row] = Some(Flaw::HiddenTail);

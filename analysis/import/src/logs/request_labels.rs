@@ -104,7 +104,7 @@ fn label_named_columns(columns: &mut [Column], outcomes: &[OutcomeColumn], choic
             Meaning::Trial => choices.names_setting(&column.name),
             _ => false,
         };
-        if is_named && column.basis != Basis::Chosen {
+        if is_named && !column.is_decided() {
             column.meaning = Meaning::Label;
             column.basis = if outcomes.iter().any(|outcome| outcome.position == at) {
                 Basis::Outcome

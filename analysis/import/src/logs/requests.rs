@@ -68,7 +68,7 @@ pub(crate) fn read(
     if let Some(rows) = MetricRows::find(&survey.cells.columns, choices) {
         let metric = rows
             .selected(choices)
-            .ok_or_else(|| rows.refusal(sources, choices))?;
+            .ok_or_else(|| rows.refusal(choices))?;
         sources.iter().for_each(|source| source.announce_passes(1));
         survey = Survey::read(sources, columns, choices, Some(metric))?;
     }

@@ -1,5 +1,6 @@
 //! The options `--columns`, `--each-row` and `--decimal`.
 
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
@@ -9,6 +10,9 @@ use telegraft_formats::workload::printable;
 
 use crate::names::paths::answers_to;
 use crate::names::words::{Meaning, Unit, Words, unit};
+
+/// The key of `--columns` for a column that is no setting, and keeps the meaning of its name.
+pub(crate) const MEASURED: &str = "measured";
 
 /// What one row of a file is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +28,8 @@ pub enum RowKind {
 pub struct Choices {
     /// Each meaning with its normalized column name. An empty name says that no column has it.
     pub(crate) names: Vec<(Meaning, String)>,
+    /// The normalized names that `measured=` lists.
+    pub(crate) measured: Vec<String>,
     /// The `names` that the user has not given.
     defaults: Vec<String>,
     /// The columns of errors that are labels only because a command names them as settings.
@@ -34,6 +40,8 @@ pub struct Choices {
     pub(crate) is_for_jmeter: bool,
     /// The default unit of latencies.
     pub(crate) unit: Option<Unit>,
+    /// Whether `unit` only stands in for the user's answer, so that nothing can contradict it.
+    pub(crate) is_unit_assumed: bool,
     /// If `None`, the rows of JMeter's logs are requests. Other rows are trials, and a likely
     /// request log is refused.
     pub each_row: Option<RowKind>,
@@ -48,13 +56,15 @@ pub struct Choices {
     pub x_axis: Option<String>,
     /// The NAME of each file that was given as `NAME=FILE`.
     pub named_files: Vec<(PathBuf, String)>,
+    /// The words of the user's command. A refusal repeats them, with the options that it lacks.
+    pub command: Vec<String>,
 }
 
 /// Why the value of `--columns` is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum ChoicesError {
     /// This pair has no known meaning or unit.
-    #[error("{0:?} is neither unit=s, ms, us or ns, nor MEANING=NAME. The meanings are {all}", all = Meaning::VARIANTS.join(", "))]
+    #[error("{0:?} is neither unit=s, ms, us or ns, nor MEANING=NAME. The meanings are {all}, {MEASURED}", all = Meaning::VARIANTS.join(", "))]
     InvalidPair(String),
     /// This column gets two meanings.
     #[error("the name {0:?} appears twice in --columns: keep one")]
@@ -79,9 +89,8 @@ impl FromStr for Choices {
             let (key, name) = pair.split_once('=').ok_or_else(invalid_pair)?;
             match (key.trim(), normal_name(name)) {
                 ("unit", name) => choices.unit = Some(unit(&name).ok_or_else(invalid_pair)?),
-                (_, name) if choices.explicit_meaning(&name).is_some() => {
-                    Err(ChoicesError::DuplicateName(name))?
-                }
+                (_, name) if choices.mentions(&name) => Err(ChoicesError::DuplicateName(name))?,
+                (key, name) if key.eq_ignore_ascii_case(MEASURED) => choices.measured.push(name),
                 (key, name) => choices
                     .names
                     .push((key.parse().map_err(|_| invalid_pair())?, name)),
@@ -99,6 +108,11 @@ impl Choices {
             .iter()
             .map(|(meaning, name)| format!("{meaning}={name}"))
             .collect();
+        pairs.extend(
+            self.measured
+                .iter()
+                .map(|name| format!("{MEASURED}={name}")),
+        );
         if let Some(unit) = self.unit {
             pairs.push(format!("unit={unit}"));
         }
@@ -127,9 +141,19 @@ impl Choices {
             .map(|(meaning, _)| *meaning)
     }
 
+    /// Whether the user has said that a column is no setting.
+    pub(crate) fn is_measured(&self, name: &str) -> bool {
+        !name.is_empty() && self.measured.contains(&normal_name(name))
+    }
+
+    /// Whether `--columns` says anything about a column.
+    pub(crate) fn mentions(&self, name: &str) -> bool {
+        self.explicit_meaning(name).is_some() || self.is_measured(name)
+    }
+
     /// Gives a column a meaning, unless the user has given it one.
     pub(crate) fn add_default(&mut self, meaning: Meaning, name: &str) {
-        if self.explicit_meaning(name).is_none() {
+        if !self.mentions(name) {
             self.names.push((meaning, normal_name(name)));
             self.defaults.push(normal_name(name));
         }
@@ -171,13 +195,15 @@ impl Choices {
     /// user has given the suggested meaning to another column.
     pub(crate) fn meaning(&self, name: &str) -> Option<Meaning> {
         let inferred = Words::split(name).meaning();
-        self.explicit_meaning(name)
-            .or(inferred.filter(|meaning| self.is_free(*meaning)))
+        let is_possible = |meaning: &Meaning| {
+            self.is_free(*meaning) && !(meaning.identifies_run() && self.is_measured(name))
+        };
+        self.explicit_meaning(name).or(inferred.filter(is_possible))
     }
 }
 
 /// Returns the `--columns` option that gives a column a meaning, quoted for a shell.
-pub fn option(meaning: Meaning, name: &str) -> String {
+pub fn option(meaning: impl Display, name: &str) -> String {
     let name = printable(name);
     if name.contains(['$', '`', '!', '"', '\\']) {
         format!("--columns {meaning}='{}'", name.replace('\'', r"'\''"))

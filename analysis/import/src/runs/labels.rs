@@ -12,8 +12,8 @@
 //! 5. A column that changes only where the settings do is a label too, because it is confounded
 //!    with them.
 //!
-//! The number of an election, such as `term`, is measured, unless the trials start again with it,
-//! or it splits the rows into equal parts.
+//! The number of an election, such as `term`, becomes a label only if the trials start again with
+//! it, or it splits the rows into equal parts. `doubts.rs` asks about the columns that remain.
 
 use crate::columns::cell::{UNNAMED, is_number};
 use crate::columns::column::{Basis, Column, groups, groups_by, having, positions};
@@ -268,6 +268,7 @@ fn classify_by_name(column: &mut Column) {
             column.meaning = Meaning::Ignore;
         }
     } else if column.is_unknown()
+        && !column.is_decided()
         && !column.is_pivoted
         && !column.is_from_path
         && column.words().is_setting()
@@ -450,14 +451,14 @@ fn is_round(column: &Column) -> bool {
 }
 
 /// Whether people would choose the number: 0.5, 64, 125, 1,500 or 4,096.
-fn is_round_number(number: f64) -> bool {
+pub(crate) fn is_round_number(number: f64) -> bool {
     let digits = digits(number);
     let is_quarter = digits.len() == 3 && (digits.ends_with("25") || digits.ends_with("75"));
     digits.len() <= 2 || is_quarter || number.abs().log2().fract() == 0.0
 }
 
 /// Returns the significant digits.
-fn digits(number: f64) -> String {
+pub(crate) fn digits(number: f64) -> String {
     let digits = number.abs().to_string().replace('.', "");
     digits.trim_matches('0').to_owned()
 }

@@ -6,12 +6,14 @@
 //! | `named_settings.rs` | the columns that a command uses as settings |
 //! | `row_kind.rs` | refuses request logs and time series |
 //! | `merged_cells.rs` | refuses the merged cells of a spreadsheet |
-//! | `trials.rs` | refuses runs that may not be trials of one configuration |
+//! | `trials.rs` | refuses runs with the same settings and the same trial number |
+//! | `doubts.rs` | the columns that may be settings or measurements |
 //! | `flaws.rs` | runs that failed or are cut off |
 //! | `copies.rs` | rows that only copy another trial |
 //! | `run_errors.rs` | the failed operations of runs |
 
 pub(crate) mod copies;
+pub(crate) mod doubts;
 pub(crate) mod flaws;
 pub(crate) mod labels;
 pub(crate) mod merged_cells;
@@ -20,7 +22,7 @@ pub(crate) mod row_kind;
 pub(crate) mod run_errors;
 pub(crate) mod trials;
 
-use crate::columns::column::Column;
+use crate::columns::column::{Basis, Column, having};
 use crate::error::Refusal;
 use crate::metric_rows::MetricRows;
 use crate::names::choices::Choices;
@@ -43,18 +45,7 @@ pub(crate) fn read(
         table = read_trials(sources, columns, labelled)?;
     }
     trials::refuse_repeated(&table)?;
-    if let Some(mut unclear) = trials::unclear_columns(&table) {
-        // Once a column is ignored, another may take its place. The advice must cover that one too.
-        let mut ignoring = labelled.unwrap_or_else(|| choices.clone());
-        let mut names = unclear.names.clone();
-        while !names.is_empty() && unclear.further_names.len() < labels::MAX_SETTINGS {
-            for name in &names {
-                ignoring.add_default(Meaning::Ignore, name);
-            }
-            let next = trials::unclear_columns(&read_trials(sources, columns, &ignoring)?);
-            names = next.map(|next| next.names).unwrap_or_default();
-            unclear.further_names.extend_from_slice(&names);
-        }
+    if let Some(unclear) = doubts::unclear_columns(&table) {
         return Err(Refusal::Unclear(unclear));
     }
     let is_trial = |column: &Column| column.meaning == Meaning::Trial;
@@ -81,10 +72,10 @@ fn read_trials(
     let mut cells = cells::read(sources, columns.to_vec(), choices)?;
     if let Err(refusal) = meanings::assign(&mut cells, choices) {
         return Err(match (refusal, MetricRows::find(&cells.columns, choices)) {
-            (Refusal::Transposed(_) | Refusal::NoMetric(_), Some(rows))
+            (Refusal::Transposed(_) | Refusal::NoMetric(..), Some(rows))
                 if choices.each_row.is_none() =>
             {
-                rows.refusal(sources, choices)
+                rows.refusal(choices)
             }
             (refusal, _) => refusal,
         });
@@ -110,11 +101,23 @@ fn read_trials(
         refuse_time_series(&columns)?;
     }
     decimal::assign_marks(&mut columns, sources, Column::is_measured);
+    let has_several_metrics = having(&columns, Meaning::is_rate_or_latency).count() > 1;
     for column in &mut columns {
         if column.is_result() || column.is_other_metric() {
             decimal::check(column)?;
         }
-        column.parse()?;
+        column.parse().map_err(|refusal| match refusal {
+            Refusal::Cell(line, name, cause) if column.basis != Basis::Chosen => {
+                if column.meaning.is_setting() {
+                    Refusal::CountCell(line, name, cause)
+                } else if has_several_metrics {
+                    Refusal::MetricCell(line, name, cause)
+                } else {
+                    Refusal::Cell(line, name, cause)
+                }
+            }
+            other => other,
+        })?;
     }
     labels::find_load(&mut columns);
     let mut table = RunTable::new(columns, cells.skipped, None)?;

@@ -3,7 +3,7 @@
 
 use telegraft_formats::csv_reader::normal_name;
 
-use crate::columns::column::{Basis, Column, groups};
+use crate::columns::column::{Column, groups};
 use crate::error::Refusal;
 use crate::names::choices::Choices;
 use crate::names::paths::answers_to;
@@ -70,7 +70,7 @@ fn can_be_label(column: &Column) -> bool {
         column.meaning,
         Meaning::Label | Meaning::Trial | Meaning::Ignore | Meaning::Errors
     );
-    has_weak_meaning && column.basis != Basis::Chosen
+    has_weak_meaning && !column.is_decided()
 }
 
 /// A `--where` on a column of trial numbers.

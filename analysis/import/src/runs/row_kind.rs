@@ -49,7 +49,7 @@ pub(crate) fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
         && !is_chosen
         && columns.iter().map(Column::words).any(is_per_request);
     if has_log_column || row_groups.iter().any(|rows| rows.len() > MAX_TRIALS) {
-        return Err(Refusal::Requests(latency.name.clone()));
+        return Err(Refusal::Requests);
     }
     Ok(())
 }

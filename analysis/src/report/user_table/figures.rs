@@ -1,7 +1,7 @@
 //! Names the metric and setting columns of a user's table, and aggregates metrics over trials.
 
 use telegraft_formats::workload::counted;
-use telegraft_import::{Basis, Column, Meaning, RunTable};
+use telegraft_import::{Basis, Column, Meaning, RunTable, Series};
 
 use crate::number::{Number, mean};
 use crate::report::document::text::one_line;
@@ -98,15 +98,15 @@ fn rate_measure<'t>(table: &'t RunTable, column: &'t Column, is_only_rate: bool)
 }
 
 /// Adds a column's series to the name and the key of a statistic: `read p99` and `p99_read`.
-pub(super) fn latency_names(series: &str, name: &str, key: &str) -> MetricNames {
+pub(super) fn latency_names(series: &Series, name: &str, key: &str) -> MetricNames {
     match one_line(series).as_str() {
         "" => MetricNames {
             name: name.to_owned(),
             key_stem: key.to_owned(),
         },
-        series => MetricNames {
-            name: format!("{series} {name}"),
-            key_stem: format!("{key}_{}", series.replace(' ', "_")),
+        heading => MetricNames {
+            name: format!("{heading} {name}"),
+            key_stem: format!("{key}_{}", one_line(series.key_words()).replace(' ', "_")),
         },
     }
 }
