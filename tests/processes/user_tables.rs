@@ -192,6 +192,15 @@ fn a_log_is_asked_for_its_kind_its_latency_and_its_unit_at_once() {
 }
 
 #[test]
+fn the_command_for_many_values_of_a_metric_leaves_the_kind_of_row_open() {
+    let rows = "sign_ms,4\nverify_ms,9\n".repeat(40);
+    let done = report(&format!("metric,value\n{rows}"), &[]);
+    let refusal = done.then("table mine.csv --format csv --columns latency=verify_ms");
+    let shown = done.then(&advised(&refusal).replace("<KIND>", "trial"));
+    assert!(shown.contains("\n9,"), "{shown}");
+}
+
+#[test]
 fn labels_stay_text() {
     let done = report("=<i>\\evil,tps\n=1+1,5\n<i>\\evil|\u{1b},7\n", &[]);
     assert!(!done.text.contains('\u{1b}'));

@@ -8,7 +8,7 @@ use telegraft_formats::workload::trace::start_times::StartError;
 
 use crate::line::{Line, list_lines};
 use crate::names::choices::{MEASURED, option};
-use crate::names::words::{Meaning, Unit};
+use crate::names::words::Meaning;
 
 const EXPECTED_FORMAT: &str = "`telegraft report` reads a table with one row per run, such as replicas,clients,ops_per_s,p50_ms";
 
@@ -144,6 +144,10 @@ pub(crate) enum Refusal {
         "this looks like a request log. --each-row request gives the count, mean and percentiles of the latencies. If each row is a whole run, change that to --each-row trial"
     )]
     Requests,
+    #[error(
+        "the metric {0:?} has many rows with the same settings. If each is a whole run, choose --each-row trial. If each is a request, choose --each-row request, and give latency= the column with the values"
+    )]
+    ManyValuesOfMetric(String),
     #[error(
         "found no column with the latency of each request. Name it with --columns latency=NAME. The columns are: {0}"
     )]

@@ -19,6 +19,7 @@ const MAX_QUESTIONS: usize = 2 * crate::MAX_METRICS;
 
 const NAME: &str = "<NAME>";
 const UNIT: &str = "<UNIT>";
+const KIND: &str = "<KIND>";
 const MARK: &str = "<MARK>";
 const MEANING: &str = "<MEANING>";
 const METRIC: &str = "<METRIC>";
@@ -52,7 +53,7 @@ pub(crate) fn collect(
             refusals.push(refusal);
         }
         next = if can_continue {
-            read(&answers.assumed)
+            read(&answers.assumed).or_else(|| answers.read_with_labels(&read))
         } else {
             None
         };
@@ -84,6 +85,11 @@ impl Answers<'_> {
         match refusal {
             Refusal::Requests | Refusal::TooMany(..) | Refusal::TimeOfTrials => {
                 self.read_as_requests()
+            }
+            Refusal::ManyValuesOfMetric(_) => {
+                self.assumed.each_row = Some(RowKind::Trial);
+                self.ask(KIND, format!("--each-row '{KIND}'"));
+                Some(())
             }
             Refusal::NoUnit(..) | Refusal::NoUnitOfUnknownLatency => self.ask_for_unit(),
             Refusal::DecimalMark(..) => {
@@ -124,6 +130,17 @@ impl Answers<'_> {
             }),
             _ => None,
         }
+    }
+
+    /// Reads the unclear columns as the command does. Returns the columns that are unclear then.
+    fn read_with_labels(&mut self, read: impl Fn(&Choices) -> Option<Refusal>) -> Option<Refusal> {
+        let unclear = self.assumed.measured.split_off(self.given.measured.len());
+        if unclear.is_empty() {
+            return None;
+        }
+        let labels = unclear.into_iter().map(|name| (Meaning::Label, name));
+        self.assumed.names.extend(labels);
+        read(&self.assumed).filter(|refusal| matches!(refusal, Refusal::Unclear(_)))
     }
 
     fn has_assumed_metric(&self) -> bool {

@@ -239,7 +239,8 @@ fn log_mean_ignores_running_averages_timestamps_and_missing_latencies() {
         .map(|at| format!("put,{},4,4.{at}1\n", 7001 + at / 40))
         .collect();
     let log = format!("op,end_time,latency_ms,avg_latency_ms\n{rows}");
-    assert!(warnings(&default_report(&log)).contains("--each-row request"));
+    let refusal = report(&[("t.csv", &log)], &Choices::default()).unwrap_err();
+    assert!(refusal.ends_with("--each-row request"), "{refusal}");
     for (log, count) in [(&*log, "1600"), ("op,latency_ms\nput,4\nput,\n", "2")] {
         let json = report(&[("t.csv", log)], &each_row(RowKind::Request)).unwrap();
         assert_eq!(

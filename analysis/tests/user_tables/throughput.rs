@@ -250,7 +250,7 @@ fn no_time_column_is_guessed() {
     assert!(refusal(&write_log(dir.path(), &log, "")).contains("--columns time=NAME"));
     let mut trials = write_log(dir.path(), &log, TIME);
     trials.choices.as_mut().unwrap().each_row = None;
-    assert!(refusal(&trials).contains("Add --each-row request"));
+    assert!(refusal(&trials).contains("--each-row request"));
 }
 
 #[test]

@@ -160,7 +160,8 @@ fn ordinary_measurements_stay_metrics() {
             "nodes,run,tps,failures 3,1,90,0 3,2,80,1 3,3,70,2 5,1,60,0 5,2,50,1 5,3,40,2",
             "80 50",
         ),
-        ("nodes,tps,cpu 3,90,47 3,80,53 3,90,47 3,80,53", "85"),
+        ("nodes,tps,total_cpu 3,90,47 3,80,53 3,90,47 3,80,53", "85"),
+        ("tps,p75_ms 90,2 80,2 70,3", "80"),
         (",tps 0,90 1,80 0,70 1,60", "75"),
         ("nodes,seed,tps 3,42,90 3,42,80 5,42,60 5,42,50", "85 55"),
         // A sweep with a lost trial, and one that stops early.

@@ -120,9 +120,12 @@ fn averaged_settings(table: &RunTable) -> Option<UnclearColumns> {
 
 /// Whether a column has numbers, and neither the user nor a well-known name says what they are.
 fn is_open(column: &Column) -> bool {
+    let words = column.words();
+    let is_percentile = words.percentile().is_some() && !words.suggests_setting();
     let is_unknown = match column.meaning {
-        Meaning::Errors => !column.words().has("error errors count"),
-        Meaning::Ignore => !is_row_number(column) && !column.has_timestamps(),
+        // `failed` and `timeouts` may describe what the experiment has injected.
+        Meaning::Errors => !words.has("error errors count"),
+        Meaning::Ignore => !is_percentile && !is_row_number(column) && !column.has_timestamps(),
         _ => false,
     };
     is_unknown

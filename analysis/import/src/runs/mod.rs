@@ -29,7 +29,7 @@ use crate::names::choices::Choices;
 use crate::names::words::Meaning;
 use crate::text::files::Source;
 use crate::text::{cells, decimal};
-use crate::{RunTable, meanings};
+use crate::{MAX_TRIALS, RunTable, meanings};
 use named_settings::TrialFilter;
 use row_kind::{refuse_request_log, refuse_time_series, resembles_request_log};
 
@@ -46,6 +46,11 @@ pub(crate) fn read(
     }
     trials::refuse_repeated(&table)?;
     if let Some(unclear) = doubts::unclear_columns(&table) {
+        // The columns of a log, such as its times, are no question of trials.
+        let is_long = |rows: &Vec<usize>| rows.len() > MAX_TRIALS;
+        if table.may_be_requests && table.configurations.iter().any(is_long) {
+            return Err(Refusal::Requests);
+        }
         return Err(Refusal::Unclear(unclear));
     }
     let is_trial = |column: &Column| column.meaning == Meaning::Trial;

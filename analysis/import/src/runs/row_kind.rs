@@ -49,7 +49,12 @@ pub(crate) fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
         && !is_chosen
         && columns.iter().map(Column::words).any(is_per_request);
     if has_log_column || row_groups.iter().any(|rows| rows.len() > MAX_TRIALS) {
-        return Err(Refusal::Requests);
+        // A log has no column for each metric, so it could not have the chosen one.
+        return Err(if is_chosen && latency.is_pivoted {
+            Refusal::ManyValuesOfMetric(latency.name.clone())
+        } else {
+            Refusal::Requests
+        });
     }
     Ok(())
 }
