@@ -181,7 +181,7 @@ fn one_command_answers_all_questions_and_averages_nothing() {
 fn a_log_is_asked_for_its_kind_its_latency_and_its_unit_at_once() {
     let rows: String = (1..=40).map(|took| format!("put,{took}\n")).collect();
     let done = report(&format!("op,took\n{rows}"), &[]);
-    let refusal = done.then("table mine.csv --format csv --metric count,p50");
+    let refusal = done.then("table mine.csv --format csv --no-ci --metric count,p50");
     let command = advised(&refusal).replace("<UNIT>", "s");
     assert!(
         done.then(&command).contains("there is no column"),
@@ -676,7 +676,7 @@ fn error_numbers_get_their_own_rows() {
 #[test]
 fn a_single_column_may_have_decimal_commas() {
     let done = report("latency_ms\n10,25\n10,75\n", &["--each-row", "request"]);
-    done.says("add --decimal comma");
+    done.says("mine.csv --each-row request --decimal comma");
     let table = done.then("table mine.csv --each-row request --decimal comma --metric mean");
     assert!(table.contains("10.5"), "{table}");
 }
