@@ -11,17 +11,6 @@ const MAX_DIGITS: usize = 14;
 /// Besides a space, these may stand next to a number in a phrase.
 const DELIMITERS: &str = " \u{a0}();/>≥–";
 
-impl Cell {
-    /// A text whose numbers are quantities, such as `>3,010` or `after 1.2 s`. Programs get the text.
-    pub(crate) fn with_numbers(text: impl Into<String>) -> Self {
-        let text = text.into();
-        if !text.contains(|c: char| c.is_ascii_digit()) {
-            return Cell::Text(text);
-        }
-        Cell::phrase(text.clone(), Cell::Text(text), Vec::new())
-    }
-}
-
 /// Returns a cell without its marks.
 pub(crate) fn latex(cell: &Cell) -> String {
     match cell {
@@ -34,7 +23,7 @@ pub(crate) fn latex(cell: &Cell) -> String {
         }
         Cell::BeyondTimeout => "$>$timeout".to_owned(),
         Cell::Phrase { .. } | Cell::Of(..) | Cell::System(..) => with_numbers(&cell.shown()),
-        Cell::Marked(cell) | Cell::Doubted(cell, _) => latex(cell),
+        Cell::Marked(cell, _) | Cell::Doubted(cell, _) => latex(cell),
         // A user's label such as `etcd 3.5` has no quantity.
         Cell::Text(_) | Cell::PartlyMarked { .. } | Cell::Unknown => {
             escape(&cell.unmarked().shown())
