@@ -457,9 +457,7 @@ fn merged_rows_note(table: &RunTable) -> Option<Text> {
                 && counts_from(1, column)
     };
     let is_numbered = table.columns.iter().any(is_trial_number);
-    let may_be_faults = |column: &Column| {
-        column.meaning.is_outcome() && column.basis != Basis::Chosen && !is_numbered
-    };
+    let may_be_faults = |column: &Column| column.meaning.is_outcome() && !is_numbered;
     let may_be_setting =
         |column: &&Column| column.is_unknown() && !column.is_from_path || may_be_faults(column);
     // As a label, such a column would no longer mark the failed runs.
@@ -472,6 +470,7 @@ fn merged_rows_note(table: &RunTable) -> Option<Text> {
         .columns
         .iter()
         .filter(may_be_setting)
+        .filter(|column| !column.is_decided())
         .filter(|column| !explains_failure(column))
         .filter(|column| column.varies_in(&table.configurations) && !column.names_failed_runs())
         .collect();
