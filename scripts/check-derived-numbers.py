@@ -58,7 +58,12 @@ TESTED_ELSEWHERE = {
     "analysis/src/report/sections/results/growth.rs": {
         "growth": "took_s p50_ms p99_ms p50_ratio p99_ratio worst_p99_ms"
     },
-    "analysis/tests/faults/membership.rs": {"metrics": "join-time", "maintenance": "duration_s p99_ratio"},
+    "analysis/tests/faults/membership.rs": {
+        "metrics": "join-time",
+        "maintenance": "duration_s p99_ratio",
+        "recovery": "join_time_s",
+    },
+    "analysis/tests/faults/comparisons.rs": {"recovery": "failover_ms catch_up_ms"},
     "analysis/tests/faults/lag.rs": {"failover": "catch_up_ms"},
     # Only the golden files of this test pin these. They have no independent truth.
     "analysis/tests/report.rs": {

@@ -54,10 +54,29 @@ pub(crate) fn difference_despite_quorum(
         .map(|group| group.per_trial(|run| Some((run.round(), metric.trial_value(run, op)?))));
     let shared = SharedTrials::new(sides.each_ref().map(Vec::as_slice));
     Some(Difference {
-        spans_directories: !share_directory(&numerator.included_runs, &denominator.included_runs),
+        separation: separation(&numerator.included_runs, &denominator.included_runs),
         spans_variants: Setting::Variant.varies([numerator.config(), denominator.config()]),
         ..shared.difference(Some(quotient_of_rows), metric, NOISE)?
     })
+}
+
+/// Why the trials of two groups were not interleaved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Separation {
+    /// They are probes of two searches, which one `find-max` may have made in a row.
+    Searches,
+    /// Different commands measured them.
+    Directories,
+}
+
+fn separation(one: &[&Run], other: &[&Run]) -> Option<Separation> {
+    if share_directory(one, other) {
+        None
+    } else if one.iter().chain(other).all(|run| run.is_probe) {
+        Some(Separation::Searches)
+    } else {
+        Some(Separation::Directories)
+    }
 }
 
 pub(crate) fn share_directory(one: &[&Run], other: &[&Run]) -> bool {
@@ -162,7 +181,7 @@ impl<'a> SharedTrials<'a> {
             ratio: mean.estimate(1.0),
             mean,
             tests: 1.0,
-            spans_directories: false,
+            separation: None,
             spans_variants: false,
             values: [a, b],
             is_paired: self.is_paired,
@@ -188,9 +207,8 @@ pub(crate) struct Difference {
     /// The ratio's numerator and denominator.
     pub(crate) values: [f64; 2],
     pub(crate) is_paired: bool,
-    /// Whether two groups of a report were measured by different commands, so that the machine may
-    /// have changed in between.
-    pub(crate) spans_directories: bool,
+    /// `None` if one directory has both groups of a report.
+    pub(crate) separation: Option<Separation>,
     /// Whether the variants of two groups differ, for example in the length of their trials.
     pub(crate) spans_variants: bool,
     /// Whether `values` are geometric means over trials, and not pooled values.

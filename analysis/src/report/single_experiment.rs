@@ -1,7 +1,7 @@
 //! The report of one experiment, as if no other had been given.
 
 use crate::report::context::{Context, Design};
-use crate::report::document::Document;
+use crate::report::document::{Document, TableId};
 use crate::report::keys::Configurations;
 use crate::report::outline::Entry;
 use crate::report::output::terminal;
@@ -28,6 +28,8 @@ pub(crate) struct OwnReport {
     pub(crate) document: Document,
     /// Its result in short, for a list of experiments. There is at least one text.
     pub(crate) findings: Vec<String>,
+    /// The table with the numbers of a built-in suite's findings. Those of others are in the lead.
+    pub(crate) answer_table: Option<TableId>,
 }
 
 impl OwnReport {
@@ -45,6 +47,7 @@ impl OwnReport {
             id: entry.name.id.clone(),
             configurations: Configurations::new(context),
             document,
+            answer_table: Suite::of(context).map(|suite| suite.table),
             findings: short_findings(context, &summary),
             summary,
         }

@@ -343,3 +343,15 @@ fn outages_that_are_not_compared_leave_the_check_of_a_trend_complete() {
         check.not_judged
     );
 }
+
+#[test]
+fn the_table_of_recovery_has_the_mean_outage_and_catch_up_time() {
+    let value = |dir: &TempDir, key: &str| {
+        super::json(dir.path())["tables"]["recovery"]["rows"][0][key].clone()
+    };
+    let crash = results(LEADER_CRASH, [600, 700, 800, 900, 1_500]);
+    assert_near(&value(&crash, "failover_ms"), 900.0);
+    // The replica's position is polled every 50 ms.
+    let catch_up_ms = value(&with_catch_up(400), "catch_up_ms").as_f64().unwrap();
+    assert!((350.0..=450.0).contains(&catch_up_ms), "{catch_up_ms}");
+}

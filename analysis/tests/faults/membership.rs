@@ -50,6 +50,7 @@ fn the_duration_of_a_join_covers_all_trials_and_the_released_key_only_the_first(
     assert!(summary.contains("takes up to 6.00 s"), "{summary}");
     let tables = &json(dir.path())["tables"];
     assert_eq!(tables["maintenance"]["rows"][0]["duration_s"], 3.0);
+    assert_eq!(tables["recovery"]["rows"][0]["join_time_s"], 3.0);
     assert_eq!(tables["growth"]["rows"][1]["took_s"], 1.0);
 }
 

@@ -5,6 +5,7 @@ mod conditions;
 mod exam;
 mod experiments;
 mod findings;
+mod first_screen;
 mod lookup;
 mod outline;
 mod passages;

@@ -198,11 +198,9 @@ fn any_violation_in_the_verdict_file_is_reported() {
             answer.starts_with("- ⚠ Violated: in the only stress run"),
             "{answer}"
         );
-        assert!(
-            !report.markdown.contains("Each reflected every message"),
-            "{}",
-            report.markdown
-        );
+        for claim in ["Each reflected every message", "was stale"] {
+            assert!(!report.markdown.contains(claim), "{}", report.markdown);
+        }
     }
 }
 

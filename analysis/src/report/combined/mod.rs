@@ -18,9 +18,10 @@ use crate::input::data::Data;
 use crate::lists::grouped_by;
 use crate::prose::{listed, up_to};
 use crate::report::context::Context;
-use crate::report::document::{Block, Document, Link, Section, Text, qualified};
+use crate::report::document::{Block, Document, Link, Section, TableId, Text, qualified};
 use crate::report::outline::Entry;
 use crate::report::sections::answers::Answer;
+use crate::report::sections::results::systems;
 use crate::report::sections::summary::{self, Row, Summary};
 use crate::report::single_experiment::OwnReport;
 
@@ -75,7 +76,8 @@ fn as_warning(sentence: &str) -> Text {
 
 fn common_warnings(whole: &Data) -> Vec<Text> {
     let warning = |problem| Text::warning(format!("Problem in {problem}."));
-    skipped_paths(whole).map(warning).collect()
+    let tls = systems::tls_note(whole).map(Text::warning);
+    skipped_paths(whole).map(warning).chain(tls).collect()
 }
 
 /// Returns the problems that belong to no directory, and so to no experiment.
@@ -122,9 +124,11 @@ pub(super) fn document(
     );
     let mut links = Vec::new();
     for (section, report) in sections.iter().zip(reports) {
-        links.extend(report.findings.iter().map(|finding| Link {
+        let findings = report.findings.iter().map(Text::plain);
+        let warnings = report.summary.warnings.iter().map(|one| as_warning(one));
+        links.extend(findings.chain(warnings).map(|text| Link {
             section: (section.anchor.clone(), section.title.clone()),
-            text: Text::plain(finding),
+            text,
         }));
     }
     let mut lead = Section::default();
@@ -156,6 +160,9 @@ fn section((entry, report): (&Entry, &OwnReport)) -> Section {
     {
         facts.push(("Directories".to_owned(), Text::plain(directories)));
     }
+    if let Some(table) = report.answer_table {
+        open_table(&mut section, table);
+    }
     qualify_headings(&mut section.sections, report);
     section.edit_blocks(&|block| match block {
         Block::Table(table) | Block::FileOnlyTable(table) => {
@@ -164,6 +171,7 @@ fn section((entry, report): (&Entry, &OwnReport)) -> Section {
         Block::Figure(figure) | Block::FileOnlyFigure(figure) => {
             figure.rename(qualified(&figure.name, &report.id));
         }
+        Block::FigureLink { name, .. } => *name = qualified(name, &report.id),
         Block::Links(links) => {
             for (anchor, title) in links.iter_mut().map(|link| &mut link.section) {
                 qualify_heading(anchor, title, report);
@@ -172,6 +180,18 @@ fn section((entry, report): (&Entry, &OwnReport)) -> Section {
         _ => {}
     });
     section
+}
+
+/// Moves a table from its question, where it is folded, behind the experiment's other open tables.
+fn open_table(experiment: &mut Section, id: TableId) {
+    let is_wanted =
+        |block: &mut Block| matches!(block, Block::Table(table) if table.id() == Some(id));
+    let mut questions = experiment.sections.iter_mut();
+    let table = questions.find_map(|question| question.blocks.extract_if(.., is_wanted).next());
+    let mut blocks = experiment.blocks.iter();
+    let last = blocks.rposition(|block| matches!(block, Block::Table(_)));
+    let end = last.map_or(experiment.blocks.len(), |at| at + 1);
+    experiment.blocks.splice(end..end, table);
 }
 
 fn qualify_headings(sections: &mut [Section], report: &OwnReport) {

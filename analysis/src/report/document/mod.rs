@@ -78,6 +78,11 @@ pub(crate) enum Block {
     Figure(Figure),
     /// A plot that appears only in `plots/`.
     FileOnlyFigure(Figure),
+    /// A link to a plot that the page shows elsewhere.
+    FigureLink {
+        name: String,
+        title: String,
+    },
     Picture(Picture),
     /// Details that readers open if they want them.
     Folded {

@@ -51,6 +51,7 @@ tables! {
     Places: "Latency by placement",
     Pooled: "Pooled requests",
     ReadModes: "Read consistency modes",
+    Recovery: "Outage and recovery by configuration",
     ReplicaCosts: "Cost of replication",
     Replicas: "Effect of the number of replicas",
     ReplicasLatency: "Latency of a typical chat by number of replicas",

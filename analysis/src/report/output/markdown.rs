@@ -55,6 +55,9 @@ fn write_block(block: &Block, plot_prefix: &str) -> String {
         Block::FileOnlyTable(table) => format!("{}\n", table.reference().markdown()),
         Block::Figure(figure) => write_figure(figure, &figure.caption, plot_prefix),
         Block::FileOnlyFigure(_) => String::new(),
+        Block::FigureLink { name, title } => {
+            format!("Plot: [{}]({plot_prefix}{name}.svg)\n", escape(title))
+        }
         Block::Picture(picture) => {
             let text = Text::parse("Diagram: ").then(Text::code(&picture.file));
             format!("{}\n", text.markdown())

@@ -5,7 +5,7 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::counted;
 
 use super::answers::Question;
-use super::finding::{self, MAX_FINDINGS};
+use super::finding::{self, MAX_FINDINGS, RECOVERY};
 use super::results::{elections, places, stress, sweep};
 use super::summary::{self, Summary};
 use super::topics::{self, Headline};
@@ -16,7 +16,7 @@ use crate::input::system::is_default;
 use crate::lists::distinct;
 use crate::prose::listed;
 use crate::report::context::Context;
-use crate::report::document::{Block, Figure, Link, OPEN_PLOTS, Section, TableId, Text};
+use crate::report::document::{Block, Figure, Link, OPEN_PLOTS, Section, Table, TableId, Text};
 use crate::report::wording::description::title;
 
 /// A headline names up to this many workloads or systems. Above that, it counts them.
@@ -103,6 +103,8 @@ pub(super) fn blocks(
             .push(Block::FileOnlyTable(summary.table(context)));
     } else {
         lead.table(summary.table(context));
+        lead.blocks
+            .extend(recovery_table(context).map(Block::Table));
     }
     // Stress runs have no rows in the summary.
     if summary.rows.is_empty() {
@@ -114,6 +116,21 @@ pub(super) fn blocks(
         }
     }
     lead.blocks
+}
+
+/// Returns the times after faults if a main finding quotes them, because the summary has none.
+fn recovery_table(context: &Context<'_>) -> Option<Table> {
+    let mut groups = sweep::groups(context);
+    groups.retain(|group| group.has_faults());
+    if groups.is_empty() {
+        return None;
+    }
+    let findings = finding::results(context);
+    let mut anchors = findings.iter().take(MAX_FINDINGS).map(|one| one.anchor);
+    if !anchors.any(|anchor| ["failover", "growth"].contains(&anchor)) {
+        return None;
+    }
+    sweep::metrics_table(context, TableId::Recovery, &groups, RECOVERY.to_vec())
 }
 
 fn is_stress_table(block: &Block) -> bool {
@@ -219,7 +236,7 @@ fn plot_prefixes(context: &Context<'_>) -> Vec<String> {
 }
 
 /// Removes the first plot whose name begins with `name`. A section that loses its last plot gets a
-/// reference to the top of the page.
+/// link to it.
 fn take_plot(sections: &mut [Section], name: &str) -> Option<Figure> {
     sections.iter_mut().find_map(|section| {
         let is_wanted = |block: &mut Block| match block {
@@ -231,8 +248,10 @@ fn take_plot(sections: &mut [Section], name: &str) -> Option<Figure> {
         };
         let is_plot = |block: &Block| matches!(block, Block::Figure(_));
         if !section.blocks.iter().any(is_plot) && section.sentences().next().is_some() {
-            let place = Text::plain("at the top of the page");
-            section.facts(vec![("Plots".to_owned(), place)]);
+            section.blocks.push(Block::FigureLink {
+                name: figure.name.clone(),
+                title: figure.title.clone(),
+            });
         }
         Some(figure)
     })

@@ -9,7 +9,7 @@ use super::description::notable_settings;
 pub(crate) use super::english::setting;
 use super::load::{polls_beside_reads, think_time};
 use crate::groups::group::Group;
-use crate::groups::pairing::{Change, Difference};
+use crate::groups::pairing::{Change, Difference, Separation};
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{has_native_protocol, is_default, is_null_system};
 use crate::lists::{distinct, grouped_by};
@@ -138,8 +138,12 @@ pub(crate) fn with_clause(settings: &[String]) -> String {
 }
 
 /// Says that a ratio does not come from interleaved trials.
-pub(crate) const ACROSS_DIRECTORIES: &str =
-    "across result directories, so the machine may have changed";
+pub(crate) fn not_interleaved(separation: Separation) -> &'static str {
+    match separation {
+        Separation::Searches => "from separate searches, whose trials were not interleaved",
+        Separation::Directories => "across result directories, so the machine may have changed",
+    }
+}
 
 /// Ends a comparison by these `ratios`. What both sides have in `common` follows in parentheses.
 pub(crate) fn ended_comparison(text: &str, common: &[String], ratios: &[Difference]) -> String {
@@ -165,12 +169,11 @@ pub(crate) fn caveat_clause(ratios: &[Difference]) -> String {
 
 fn ratio_caveats(ratios: &[Difference]) -> String {
     let trials = ratios.iter().map(|difference| difference.ratio.trials);
-    let spans_directories = ratios.iter().any(|difference| difference.spans_directories);
-    let directories = text_if(spans_directories, ACROSS_DIRECTORIES);
+    let separation = ratios.iter().filter_map(|one| one.separation).max();
     join_non_empty(
         [
             too_few_for_interval(trials).unwrap_or_default(),
-            directories,
+            separation.map_or_default(not_interleaved).to_owned(),
         ],
         "; ",
     )

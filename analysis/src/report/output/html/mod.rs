@@ -175,6 +175,11 @@ fn block(block: &Block) -> String {
         }
         Block::Figure(figure) => plot(figure),
         Block::FileOnlyFigure(_) => String::new(),
+        Block::FigureLink { name, title } => format!(
+            "<p>Plot: <a href=\"#figure-{}\">{}</a></p>\n",
+            attribute(name),
+            escaped_line(title)
+        ),
         Block::Picture(picture) => sandboxed_picture(picture),
         Block::Folded {
             title,

@@ -19,7 +19,7 @@ mod sentence;
 mod suite;
 
 pub(crate) use marks::Marks;
-pub(crate) use readings::{after_faults, of_metrics, recovery};
+pub(crate) use readings::{RECOVERY, after_faults, of_metrics, recovery};
 pub(crate) use sentence::{Form, paragraph, paragraph_in};
 pub(crate) use suite::Suite;
 use telegraft_formats::settings::Setting;

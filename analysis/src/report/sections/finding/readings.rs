@@ -17,6 +17,9 @@ use crate::report::context::Context;
 use crate::report::sections::results::{failover, sweep};
 use crate::report::wording::phrases;
 
+/// The metrics of the finding on faults.
+pub(crate) const RECOVERY: [Metric; 3] = [Metric::Outage, Metric::CatchUp, Metric::JoinTime];
+
 const SEVERAL_FAULTS: &str = "A trial with several faults counts with its longest time.";
 
 /// Tells a configuration from the others of a finding.
@@ -40,8 +43,7 @@ pub(crate) fn recovery(context: &Context<'_>) -> Option<Finding> {
         && common_faults(&groups).is_some()
         && Key::varying(&sweep::groups(context)) == [Key::Of(Setting::Fault)];
     let label = |group: &Group<'_>| text_if(!needs_no_label, names::label(context, group));
-    let metrics = [Metric::Outage, Metric::CatchUp, Metric::JoinTime];
-    after_faults(context, &groups, &metrics, &label)
+    after_faults(context, &groups, &RECOVERY, &label)
 }
 
 /// Gives these metrics of some configurations with faults.

@@ -18,7 +18,7 @@ use crate::report::context::Context;
 use crate::report::document::{Cell, Column, ShortNote, Table, TableId, Text};
 use crate::report::wording::cells;
 use crate::report::wording::notes;
-use crate::report::wording::phrases::ACROSS_DIRECTORIES;
+use crate::report::wording::phrases::not_interleaved;
 
 const CAPTION: &str = "Throughput, or p50 latency for open loops.";
 
@@ -70,7 +70,7 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
     table.notes.extend(lost_quorum_note(&all));
     table.notes.extend(cpu_limit_explanation(&rows));
     let mut method_notes = String::new();
-    let mut spans_directories = false;
+    let mut separation = None;
     let mut has_ranges = false;
     for groups in rows {
         let base = groups[0];
@@ -85,7 +85,7 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
                 return Some(baseline_cell(base)?.with_doubts(cells::doubts(&[base])));
             }
             let comparison = difference(group, base, main_op(base), metric)?;
-            spans_directories |= comparison.spans_directories;
+            separation = separation.max(comparison.separation);
             has_ranges |= comparison.ratio.interval.is_some();
             if comparison.differs_from_rows {
                 let ([value, baseline], unit) = cells::ratio_operands(comparison);
@@ -108,10 +108,8 @@ fn tabulate(context: &Context<'_>) -> (Table, String) {
             );
         }
     }
-    let unpaired = text_if(
-        spans_directories,
-        format!(" Some changes are {ACROSS_DIRECTORIES}."),
-    );
+    let unpaired =
+        separation.map_or_default(|why| format!(" Some changes are {}.", not_interleaved(why)));
     let ranges = text_if(has_ranges, RANGES_NOTE);
     let note = format!("{NOTE}{ranges}.{unpaired}");
     table

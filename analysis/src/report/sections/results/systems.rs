@@ -1,16 +1,17 @@
 //! Several systems side by side.
 
-use telegraft_formats::results::{Operation, ReadConsistency};
+use telegraft_formats::results::{Operation, ReadConsistency, RunLine};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::Kind;
 
-use crate::groups::differences::are_compared_systems;
+use crate::groups::differences::{are_comparable, are_compared_systems};
 use crate::groups::group::{Group, main_op};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{difference, in_same_trials};
+use crate::input::data::Data;
 use crate::input::run::{P50, P99};
-use crate::input::system::is_default;
+use crate::input::system::{has_system_file, is_default};
 use crate::lists::{distinct, grouped_by_fit};
 use crate::number::Number;
 use crate::prose::listed;
@@ -138,6 +139,30 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         Some(paired) => throughput_sentence(context, &paired.iter().collect::<Vec<_>>()),
         None => Some(throughput_sentence(context, sets.first()?)? + NOT_INTERLEAVED),
     }
+}
+
+/// Names the user's programs that only TLS keeps from being compared with Telegraft.
+pub(crate) fn tls_note(whole: &Data) -> Option<String> {
+    let has_tls = |row: &RunLine| is_default(row) && Setting::Tls.differs_from_default(row);
+    if !whole.runs.iter().any(|run| has_tls(run.config())) {
+        return None;
+    }
+    let context = Context::new(whole);
+    let with_tls = context.select(|group| has_tls(group.config()) && !group.is_stress());
+    let programs = context.select(|group| {
+        let free = [Setting::System, Setting::Tls];
+        has_system_file(group.config())
+            && reference(&context, group).is_none()
+            && (with_tls.iter()).any(|other| are_comparable(group, other, &free))
+    });
+    let names = distinct(programs.iter().map(|group| &group.config().system));
+    (!names.is_empty()).then(|| {
+        format!(
+            "Telegraft ran with TLS and {} without, so these runs are not compared. \
+             To compare them, measure Telegraft with --insecure.",
+            listed(names, "and")
+        )
+    })
 }
 
 /// Whether all benchmarks are of one system that is not the default. [`table`] then compares nothing,

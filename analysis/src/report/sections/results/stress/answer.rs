@@ -28,6 +28,9 @@ const MAX_DESCRIBED: usize = 20;
 /// The rule that stale linearizable and lease reads break.
 const STALE_READ_RULE: &str = "stale-read";
 
+/// The rule that an acknowledged message breaks if it is gone for good.
+const LOST_RULE: &str = "lost";
+
 /// The rule that differing replicas break.
 const DIGEST_RULE: &str = "digest";
 
@@ -326,8 +329,9 @@ fn fresh_reads_finding(stress: &[Stress]) -> Option<Text> {
         (0, false) => Text::plain(format!(
             "{reads}. Each reflected every message that was acknowledged before it began."
         )),
+        // A read that lacks a message may count under another rule, such as that on lost messages.
         (0, true) => Text::warning(format!(
-            "{reads}. None was stale, but the cluster violated other guarantees."
+            "{reads}. The cluster violated a guarantee, so they may have lacked acknowledged messages."
         )),
         (stale, _) => Text::warning(format!(
             "{reads}. {} of them lacked a message that was acknowledged before they began ({STALE_READ_RULE}).",
@@ -368,6 +372,10 @@ fn local_reads_finding(stress: &[Stress]) -> Option<Text> {
     }
     let ms = staleness(stress, |stale| stale.milliseconds)?;
     let worst_run_note = text_if(stress.len() > 1, " Each value is from the worst run.");
+    let lost_note = text_if(
+        violation_count(stress, LOST_RULE) > 0,
+        " These values may not count the lost messages.",
+    );
     let messages = staleness(stress, |stale| stale.messages)?;
     let missed_by_percentile = [
         ("99 %", messages.p99),
@@ -386,7 +394,7 @@ fn local_reads_finding(stress: &[Stress]) -> Option<Text> {
     };
     Some(Text::plain(format!(
         "A local read returns one replica's state, which may be stale. Of {} such reads of a room, {behind}. Reads \
-         were stale by up to {} in one room.{worst_run_note}",
+         were stale by up to {} in one room.{worst_run_note}{lost_note}",
         count(reads),
         counted(messages.max as usize, "message"),
     )))

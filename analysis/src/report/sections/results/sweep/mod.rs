@@ -28,6 +28,7 @@ use crate::report::context::Context;
 use crate::report::context::varied::compared;
 use crate::report::document::{Cell, Column, ColumnKind, Table, TableId, Text};
 use crate::report::query::{QueryError, Results, TableLayout, View};
+use crate::report::sections::finding::RECOVERY;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::labels::phrase;
 
@@ -61,14 +62,29 @@ fn results(context: &Context<'_>) -> Option<Table> {
     if runs.any(|run| run.total(missed) > 0) {
         metrics.push(Metric::ErrorRate);
     }
-    metrics.push(Metric::CatchUp);
-    metrics.retain(|metric| groups.iter().any(|group| group.has(*metric)));
+    metrics.extend(RECOVERY);
+    metrics_table(context, TableId::Results, &groups, metrics)
+}
 
+/// Returns a table with a row for each configuration, and those of the `metrics` that any has.
+pub(crate) fn metrics_table(
+    context: &Context<'_>,
+    id: TableId,
+    groups: &[&Group<'_>],
+    mut metrics: Vec<Metric>,
+) -> Option<Table> {
+    metrics.retain(|metric| groups.iter().any(|group| group.has(*metric)));
+    if metrics.is_empty() {
+        return None;
+    }
     // The main setting comes last, so that the rows of each of its curves follow each other.
-    let main = Key::Of(context.swept().next()?.setting);
-    let mut keys = Key::varying(&groups);
+    let main = context.swept().next().map(|main| Key::Of(main.setting));
+    let mut keys = Key::varying(groups);
     keys.retain(|key| groups.iter().all(|group| key.value(group).is_some()));
-    keys.sort_by_key(|key| *key == main);
+    keys.sort_by_key(|key| Some(*key) == main);
+    if keys.is_empty() {
+        keys.push(Key::Workload);
+    }
     // The table appends the derived settings itself, after the cells that are a row's key.
     if !keys.iter().all(|key| key.is_derived()) {
         keys.retain(|key| !key.is_derived());
@@ -79,13 +95,13 @@ fn results(context: &Context<'_>) -> Option<Table> {
         ..TableLayout::default()
     };
     let results = Results::new(context);
-    let view = View::new(&results, command_paths(context)).covering(&results.rows_of(&groups));
+    let view = View::new(&results, command_paths(context)).covering(&results.rows_of(groups));
     let shown = match view.table(&layout) {
         Ok(shown) => shown,
-        Err(error) => return Some(error_table(&error)),
+        Err(error) => return Some(error_table(id, &error)),
     };
     let mut table = Table {
-        name: TableId::Results.into(),
+        name: id.into(),
         own_title: None,
 
         ..shown
@@ -96,16 +112,16 @@ fn results(context: &Context<'_>) -> Option<Table> {
             column.kind = ColumnKind::Text;
         }
     }
-    table.notes.extend(fault_notes(context, &groups));
-    table.notes.extend(elections_note(&groups));
-    table.notes.extend(leader_note(&groups));
+    table.notes.extend(fault_notes(context, groups));
+    table.notes.extend(elections_note(groups));
+    table.notes.extend(leader_note(groups));
     Some(table)
 }
 
 /// Stands in for the results, so that the rest of the report is still written.
-fn error_table(error: &QueryError) -> Table {
+fn error_table(id: TableId, error: &QueryError) -> Table {
     let caption = Text::plain("The results could not be tabulated.");
-    let mut table = Table::new(TableId::Results, caption, &[Column::text("error", "error")]);
+    let mut table = Table::new(id, caption, &[Column::text("error", "error")]);
     table.row(vec![Cell::text(error.to_string())]);
     table
 }
