@@ -8,6 +8,7 @@ mod findings;
 mod first_screen;
 mod lookup;
 mod outline;
+mod own_tables;
 mod passages;
 mod preconditions;
 mod quoting;
