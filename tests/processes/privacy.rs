@@ -77,6 +77,33 @@ async fn results_have_neither_the_command_nor_the_path_of_a_system_file() {
 }
 
 #[tokio::test]
+async fn a_stack_trace_lacks_the_home_directory_of_the_caller_of_sudo() {
+    let flush = "            self.log.flush()\n";
+    // Go indents each path by a tab.
+    let crash = format!(
+        "{flush}            if 'out/data' in sys.argv[2]: print('panic:\\n\\t' + os.getcwd() + '/log.go:42'); os._exit(2)\n"
+    );
+    let Some(project) = Project::single(&[(flush, &crash)]) else {
+        return;
+    };
+    let _slot = slot().await;
+    let home = project.path();
+    let line = "stress --system-file mine.toml --replicas 1 --situations killed-cluster --out out";
+    let mut command = telegraft(&line.split(' ').collect::<Vec<_>>());
+    command
+        .current_dir(home)
+        .env("HOME", "/root")
+        .env("SUDO_HOME", home);
+    Running::start(&mut command).ended().await.exits_with(1);
+    let report = home.join("out/situations.json");
+    assert_eq!(
+        files_with("~/log.go:42", &report),
+        std::slice::from_ref(&report)
+    );
+    assert_absent(&home.display().to_string(), &report);
+}
+
+#[tokio::test]
 async fn a_replay_resumes_without_the_home_directory_in_its_results() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

@@ -324,7 +324,7 @@ impl ResultDir {
         let mut text =
             serde_json::to_string_pretty(value).expect("numbers and text are always JSON");
         text.push('\n');
-        self.write(file, home::hide(&text).as_bytes())
+        self.write(file, home::hide_in_json(&text).as_bytes())
     }
 
     /// Appends the rows of one run to a file that only some directories have, such as
