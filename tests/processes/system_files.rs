@@ -54,6 +54,20 @@ impl Project {
         Some(project)
     }
 
+    /// Like [`Project::single`], for jobs that need three replicas. Replica 1 always leads, and the others only report its
+    /// log's length.
+    pub(crate) fn with_idle_followers(edits: &[(&str, &str)]) -> Option<Project> {
+        let follow = r#"def follow(handler):
+    handler.rfile.read(int(handler.headers.get("Content-Length", 0)))
+    log = Path(sys.argv[2]).with_name("node-1") / "log"
+    index = log.read_bytes().count(b"\n") if log.exists() else 0
+    status = {"role": "follower", "term": 1, "applied_index": index, "last_index": index}
+    handler.answer(*((200, status) if handler.path == "/v1/status" else (503, {})))
+if Path(sys.argv[2]).name != "node-1": Handler.do_GET = Handler.do_POST = follow
+host, port = "#;
+        Project::single(&[edits, &[("host, port = ", follow)]].concat())
+    }
+
     pub(crate) fn with(system_file: &str) -> Project {
         let dir = TempDir::new().expect("a directory");
         file(dir.path(), "mine.toml", system_file);
@@ -94,6 +108,43 @@ async fn the_example_survives_kills_and_restarts() {
         "a kill cannot reveal a missing fsync",
         "--faults kill,restart --clients 30 --rooms 8 --system-file mine.toml",
     ]);
+}
+
+#[tokio::test]
+async fn a_fault_waits_for_a_leader_beyond_the_end_of_the_measurement() {
+    // Until 2 s after the last send of the run, the replica does not lead, and keeps a CPU busy.
+    let stall = r#"import threading, time
+def is_stalled(): return "-t1" in sys.argv[2] and chat.index and time.time() < os.path.getmtime(chat.log.name) + 2
+def spin():
+    while True:
+        if not is_stalled(): time.sleep(0.01)
+"#;
+    let Some(project) = Project::with_idle_followers(&[
+        ("import threading\n", stall),
+        (
+            r#""role": "leader""#,
+            r#""role": "candidate" if is_stalled() else "leader""#,
+        ),
+        (
+            "Server((host",
+            "threading.Thread(target=spin, daemon=True).start()\nServer((host",
+        ),
+    ]) else {
+        return;
+    };
+    let _slot = slot().await;
+    let bench = BENCH.replace("--replicas 1", "--replicas 3")
+        + " --duration 400ms --fault at=300ms,action=pause,to=follower,for=50ms";
+    project
+        .run(&bench)
+        .await
+        .exits_with(0)
+        .says(&["instead of 300ms"]);
+    let results = project.results();
+    let row = results.only();
+    // The CPU time of the wait would add five cores.
+    assert!(row.cluster_cpu_cores < 2.0, "{}", row.cluster_cpu_cores);
+    assert_eq!(row.failover_ms, None, "no load has met the fault");
 }
 
 #[tokio::test]

@@ -40,11 +40,11 @@ pub enum FaultError {
     /// The links cannot be changed or counted.
     #[error("cannot control the links: {0}")]
     Links(#[source] LocalError),
-    /// The fault that was scheduled for this time needs a leader, and none was found.
+    /// The fault that was scheduled for this time needs a leader, and none was found in that long.
     #[error(
-        "no status poll found a leader from {0:?} until the end, so the fault at that time could not choose its target: use a longer --duration"
+        "the fault at {0:?} could not choose its target, because no status poll found a leader in {waited} s", waited = .1.as_secs()
     )]
-    NoLeader(Duration),
+    NoLeader(Duration, Duration),
     /// The fault that was scheduled for this time has no target, because no majority is left. The
     /// text is the remedy.
     #[error("the earlier faults left no quorum, so the fault at {0:?} found no target: {1}")]

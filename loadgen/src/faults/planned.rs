@@ -23,11 +23,11 @@ use super::positions::PositionPoller;
 use super::quorum::{in_order, remedy};
 use super::targets::both_ways;
 use super::{FaultEdge, FaultError, Injector};
-use crate::launch::{Launcher, ResourceUsage};
+use crate::launch::{Launcher, READY_TIMEOUT, ResourceUsage};
 
-/// How long a fault near the end of the window may take to find the leader, with the default
+/// How long a replacement that is about to finish may take to restore the quorum, with the default
 /// election timeout.
-const FIND_LEADER_TIMEOUT: Duration = Duration::from_secs(1);
+const QUORUM_TIMEOUT: Duration = Duration::from_secs(1);
 /// A fault that begins this much after its time is reported as late.
 const LATE_THRESHOLD: Duration = Duration::from_millis(100);
 /// How often to poll for a leader, or for a restarted replica to become ready.
@@ -89,11 +89,8 @@ pub(crate) async fn inject(
         None
     };
     let mut running = sleep_unless_stopped(window.from, stop).await;
-    let cpu_before = if host_measurement.is_none() {
-        cluster.cpu_s()
-    } else {
-        0.0
-    };
+    let is_local = host_measurement.is_none();
+    let cpu_before = if is_local { cluster.cpu_s() } else { 0.0 };
     let mut injection = Injection {
         driver,
         injector: Injector::new(cluster, run_id, window.from),
@@ -103,7 +100,9 @@ pub(crate) async fn inject(
         readiness_tasks: JoinSet::new(),
         log: FaultLog::default(),
     };
-    let patience = FIND_LEADER_TIMEOUT * timing.timeout_factor + injection.injector.margin;
+    let [leader_patience, quorum_patience] = [READY_TIMEOUT, QUORUM_TIMEOUT]
+        .map(|timeout| timeout * timing.timeout_factor + injection.injector.margin);
+    let mut cpu_after = None;
     let mut notes = Vec::new();
     let faults = in_order(faults);
     let begins =
@@ -126,12 +125,27 @@ pub(crate) async fn inject(
         };
         let fault = &faults[index];
         // While it has no target, the fault waits, and earlier ones end on time.
+        let patience = if injection.has_lost_quorum() {
+            quorum_patience
+        } else {
+            leader_patience
+        };
         let deadline = window.to.max(Instant::now() + patience);
         let ends = edges
             .iter()
             .find(|(_, edge)| matches!(edge, FaultEdge::Ends(_)));
         let next_end = ends.map(|(at, _)| *at).filter(|at| *at < window.to);
-        let finding = timeout_at(next_end.unwrap_or(deadline), injection.target(fault.to));
+        let finding = async {
+            let found = timeout_at(next_end.unwrap_or(window.to), injection.target(fault.to)).await;
+            if found.is_ok() || next_end.is_some() {
+                return found;
+            }
+            // The wait outlasts the window, and the measurement must not.
+            if is_local {
+                cpu_after.get_or_insert_with(|| injection.injector.cluster.cpu_s());
+            }
+            timeout_at(deadline, injection.target(fault.to)).await
+        };
         let target = match stop.unless_stopped(finding).await {
             None => break,
             Some(Ok(Some(target))) => target,
@@ -144,7 +158,7 @@ pub(crate) async fn inject(
                 return Err(FaultError::NoQuorum(fault.at, remedy));
             }
             Some(Ok(None)) => return Err(FaultError::NoFollower),
-            Some(Err(_timed_out)) => return Err(FaultError::NoLeader(fault.at)),
+            Some(Err(_timed_out)) => return Err(FaultError::NoLeader(fault.at, deadline - moment)),
         };
         if fault.action == FaultAction::Restart {
             let ids = [target];
@@ -177,7 +191,7 @@ pub(crate) async fn inject(
     let usage = match host_measurement {
         Some(measuring) => measuring.await,
         None => Some(ResourceUsage {
-            cpu_s: injection.injector.cluster.cpu_s() - cpu_before,
+            cpu_s: cpu_after.unwrap_or_else(|| injection.injector.cluster.cpu_s()) - cpu_before,
             hosts: Vec::new(),
         }),
     };
@@ -191,7 +205,7 @@ pub(crate) async fn inject(
             injection.end(index).await?;
         }
     }
-    let has_lost_quorum_for_good = injection.stays_without_quorum(patience, stop).await;
+    let has_lost_quorum_for_good = injection.stays_without_quorum(quorum_patience, stop).await;
     let members = injection.members();
     let ids = members.iter().map(|member| member.id);
     Ok(Injected {

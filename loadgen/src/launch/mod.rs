@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use machine::MachineUse;
-pub(crate) use spec::Spec;
+pub(crate) use spec::{READY_TIMEOUT, Spec};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::raft::NodeId;
 use telegraft_generator::stop::Stop;

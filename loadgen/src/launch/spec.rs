@@ -15,7 +15,7 @@ use telegraft_testbed::{DiskLimit, LinkFault, Links, LocalOptions};
 use telegraft_types::Conditions;
 
 /// How long a fresh cluster may take to start and elect a leader.
-const READY_TIMEOUT: Duration = Duration::from_secs(30);
+pub(crate) const READY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Enough HTTP threads to accept requests faster than the consensus actor handles them. With one
 /// thread, requests queue in the sockets instead.

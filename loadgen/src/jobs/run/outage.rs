@@ -27,9 +27,10 @@ pub(super) struct Outage {
 }
 
 impl Outage {
-    /// Returns `None` for a run without faults.
+    /// Returns `None` unless a fault began in the measured time.
     pub(super) fn find(audited: &Audited) -> Option<Outage> {
-        FaultedLoad::new(audited).outage()
+        let load = FaultedLoad::new(audited);
+        load.outage().filter(|_| load.faults[0].start < load.to)
     }
 }
 
@@ -132,6 +133,8 @@ impl<'a> FaultedLoad<'a> {
             let is_known = from == start || effect.is_outage(outage.before_fault_ms);
             earlier_outage_end = effect.overruns_to.unwrap_or(earlier_outage_end);
             for fault in simultaneous {
+                // A fault that has waited for a leader beyond the end of the load shows no effect.
+                let is_known = is_known && fault.start < self.to;
                 rows.push(self.row(run_id, fault, is_known.then_some(&effect)));
             }
         }
