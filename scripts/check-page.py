@@ -13,6 +13,7 @@ import math
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -148,6 +149,10 @@ class Page:
         return list(
             self.browser.value(f"[...document.querySelectorAll({json.dumps(selector)})].map((it) => it.textContent)")
         )
+
+    def undelivered(self) -> list[tuple[str, str]]:
+        """The texts under Undelivered, each with its reason."""
+        return list(zip(self.texts("#unsent button"), self.texts("#unsent small"), strict=True))
 
     def load(self, address: str) -> None:
         """Loads the page anew, even if it is open. The tab stays the same."""
@@ -412,7 +417,7 @@ def lose_with_the_leader(page: Page) -> None:
         page.wait_for_text(f"#replica-{old} .role", "down")
         page.enter("#heal")
         page.wait_for_text("#events", "“to the minority” is lost")
-        assert page.texts("#unsent button") == ["to the minority"]
+        assert page.undelivered() == [("to the minority", "lost")]
         page.press("restart", old)
         page.forget_texts()
 
@@ -522,6 +527,8 @@ def lose_the_majority(page: Page, address: str, pictures: Path | None) -> None:
     page.enter("#heal")
     page.has(everyone, "None in this room")
     page.enter("#unsent button")
+    page.reload()
+    assert page.value_of("#body") == "first try", "a reload has emptied the form"
     page.enter("#body")
     page.has(everyone, "ada first try")
     assert page.texts("#replica-4 .messages bdi") == texts[:1] and page.texts("#unsent button") == texts[1:]
@@ -541,11 +548,65 @@ def be_disconnected(page: Page, pictures: Path | None) -> None:
         page.views("stopped", pictures)
 
 
+def load_without_false_claims(page: Page) -> None:
+    """Until a reloaded page has the messages, it says only that it loads them."""
+    script = page.browser.call(
+        "Page.addScriptToEvaluateOnNewDocument",
+        source="""window.claims = new Set();
+        new MutationObserver(() => document.querySelectorAll(".messages p").forEach((it) => claims.add(it.textContent)))
+            .observe(document, { subtree: true, childList: true });""",
+    )
+    page.reload()
+    page.has({1, 2, 3, 4, 5}, "ada in the garden")
+    page.browser.call("Page.removeScriptToEvaluateOnNewDocument", identifier=script["identifier"])
+    claims = set(page.browser.value("[...claims]"))
+    # A busy replica may miss a poll.
+    assert claims - {"", "Unknown: the replica does not respond."} == {"Loading…"}, claims
+
+
+def keep_a_waiting_message_visible(page: Page) -> None:
+    """Sends to a killed replica, and pauses another. The message is listed until it leaves."""
+    killed, paused = sorted({1, 2, 3, 4, 5} - {page.leader()})[:2]
+    page.press("kill", killed)
+    page.wait_for_text(f"#replica-{killed} .role", "down")
+    page.send(killed, "patient")
+    page.press("pause", paused)
+    page.wait_for_text(f"#replica-{paused} .role", "paused")
+    page.wait("document.querySelector('#waiting bdi')?.checkVisibility()")
+    assert page.texts("#waiting bdi, #waiting small") == ["patient", "not sent yet"]
+    page.press("restart", killed)
+    page.press("resume", paused)
+    page.wait("!document.querySelector('#waiting bdi')")
+
+
+def suspend_the_command(page: Page, pid: int) -> None:
+    """The page shows no leader while the command is suspended, and recovers afterwards."""
+    page.leader()
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        page.wait_for_text("#notice", "does not respond")
+        assert not page.texts("article"), "replicas are still shown"
+    finally:
+        os.kill(pid, signal.SIGCONT)
+    page.leader()
+    page.wait("!document.querySelector('#notice').textContent")
+
+
+def keep_an_unknown_outcome(page: Page, address: str) -> None:
+    """A message was open when the command stopped. The page of the next start says that its outcome is unknown."""
+    for _ in range(2):
+        page.load(address)
+        page.wait("document.querySelector('#unsent button')")
+        assert page.undelivered() == [("to the minority", "outcome unknown")]
+    page.forget_texts()
+
+
 def continue_the_chat(page: Page, address: str) -> None:
     page.load(address)
     page.enter("#user", "grace")
     page.enter("#room", "garden")
     page.has({1, 2, 3, 4, 5}, "ada in the garden")
+    load_without_false_claims(page)
     page.has_thrown_nothing()
 
 
@@ -598,15 +659,15 @@ def be_refused(page: Page, address: str) -> None:
 
 
 @contextmanager
-def cluster(telegraft: str, *options: str) -> Iterator[str]:
-    """Runs a cluster, and gives the address of its page."""
+def cluster(telegraft: str, *options: str) -> Iterator[tuple[str, int]]:
+    """Runs a cluster, and gives the address of its page and the command's process id."""
     command = [telegraft, "cluster", "--page", "--quiet", *options]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
         try:
             assert process.stderr is not None
             line = process.stderr.readline().strip()
             assert line.startswith("Page: "), line
-            yield line.removeprefix("Page: ")
+            yield line.removeprefix("Page: "), process.pid
         finally:
             process.terminate()
     assert process.returncode == 0, f"the cluster ended with {process.returncode}"
@@ -629,29 +690,37 @@ def main() -> None:
         try:
             page.browser.start()
             page.browser.look(1280, height=720)
-            with cluster(arguments.telegraft, "--replicas=5", "--election-timeout=1500ms-2s") as address:
+            with cluster(arguments.telegraft, "--replicas=5", "--election-timeout=1500ms-2s") as (address, _):
                 split(page, address, arguments.screenshots)
                 slow_motion(page, arguments.screenshots)
                 commit_late(page)
             page.browser.open("about:blank")
-            with cluster(arguments.telegraft, "--replicas=5", "--election-timeout=1500ms-2s") as address:
+            # Its next start gets the same port, and so the texts that the tab has kept.
+            restarted = ("--replicas=5", "--election-timeout=1500ms-2s", f"--data-dir={profile}/restarted")
+            with cluster(arguments.telegraft, *restarted) as (address, pid):
                 page.browser.open(address)
                 page.forget_texts()
                 lose_with_the_leader(page)
                 stop_the_load_without_a_majority(page)
                 enter_an_invalid_room(page)
+                keep_a_waiting_message_visible(page)
+                suspend_the_command(page, pid)
+                page.forget_texts()
+                strand_an_entry(page, {1, 2, 3, 4, 5})
+            with cluster(arguments.telegraft, *restarted) as (address, _):
+                keep_an_unknown_outcome(page, address)
             page.browser.open("about:blank")
-            with cluster(arguments.telegraft, "--replicas=6") as address:
+            with cluster(arguments.telegraft, "--replicas=6") as (address, _):
                 crowd(page, address, arguments.screenshots)
             page.browser.open("about:blank")
-            with cluster(arguments.telegraft) as address:
+            with cluster(arguments.telegraft) as (address, _):
                 use(page, address, arguments.screenshots)
                 be_refused(page, address)
             stored = ("--replicas=5", f"--data-dir={profile}/data")
-            with cluster(arguments.telegraft, *stored) as address:
+            with cluster(arguments.telegraft, *stored) as (address, _):
                 lose_the_majority(page, address, arguments.screenshots)
             be_disconnected(page, arguments.screenshots)
-            with cluster(arguments.telegraft, *stored) as address:
+            with cluster(arguments.telegraft, *stored) as (address, _):
                 continue_the_chat(page, address)
         finally:
             page.browser.close()

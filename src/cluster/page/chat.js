@@ -60,11 +60,15 @@ async function waitToSend(text, chosen, earlier) {
 }
 
 /** Tells what became of a message that was not acknowledged. It throws unless the message is committed.
- * @type {(text: string, attempt: Attempt) => Promise<void>} */
-async function tellOutcome(text, attempt) {
+ * @type {(message: OpenMessage, attempt: Attempt) => Promise<void>} */
+async function tellOutcome(message, attempt) {
+  const { text } = message;
   const outcome = await findOutcome(attempt);
   const reminder = `This page got no acknowledgement from replica ${attempt.replica}`;
-  if (outcome === "lost") throw new Error(`${quote(text)} is lost: the leader's log lacks it. ${reminder}`);
+  if (outcome === "lost") {
+    message.refusal = "lost";
+    throw new Error(`${quote(text)} is lost: the leader's log lacks it. ${reminder}`);
+  }
   if (outcome === "unknown") throw new Error(`it is unknown whether ${quote(text)} is committed. ${reminder}`);
   const news = `${quote(text)} is committed after all. ${reminder}.`;
   tell(news);
@@ -95,16 +99,19 @@ async function submit(message, chosen) {
     tell(`Replica ${target.id} acknowledged ${quoted}: it is entry ${grouped(index)}, of term ${term}.`);
     return;
   }
-  if (status !== 504) throw new Error(`replica ${target.id} rejected ${quoted}: ${detail}`);
+  if (status !== 504) {
+    message.refusal = "rejected";
+    throw new Error(`replica ${target.id} rejected ${quoted}: ${detail}`);
+  }
   report(new Error(`replica ${target.id} did not acknowledge ${quoted}. Such an entry may be committed later, or discarded`));
-  await tellOutcome(text, attempt);
+  await tellOutcome(message, attempt);
 }
 
 /** Tells what became of a message that was open during a reload. It throws unless the message is committed.
  * @type {(message: OpenMessage) => Promise<void>} */
-async function resume({ text, attempt }) {
-  if (!attempt) throw new Error(`${quote(text)} was not sent: the page was reloaded while it waited`);
-  await tellOutcome(text, attempt);
+async function resume(message) {
+  if (!message.attempt) throw new Error(`${quote(message.text)} was not sent: the page was reloaded while it waited`);
+  await tellOutcome(message, message.attempt);
 }
 
 /** Keeps the text of a message, unless `delivery` succeeds.
@@ -127,8 +134,8 @@ export function resumeMessages() {
 
 find("#chat").addEventListener("submit", (event) => {
   event.preventDefault();
-  const message = { text: body.value };
-  keepOpen(message);
+  const message = { text: body.value, since: Date.now() };
   body.value = "";
+  keepOpen(message);
   track(message, submit(message, to.value ? Number(to.value) : undefined));
 });

@@ -12,6 +12,11 @@ import { PassingError, complain, tell } from "./notice.js";
 /** @typedef {{replicas: Replica[], leader: number | null, joining: number | null, election_timeout_ms: number[],
  *   is_slow: boolean, events: ClusterEvent[]}} Cluster */
 
+/** The kernel still accepts the connections of a suspended launcher, so only a timeout reveals it. */
+const POLL_TIMEOUT_MS = 4000;
+/** A little longer than the launcher allows for a request. */
+const POST_TIMEOUT_MS = 25_000;
+
 /** What the launcher has said last. */
 export const state = {
   /** @type {Cluster} */
@@ -62,14 +67,16 @@ export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 /** Asks the launcher. With a body, the request is a POST.
  * @type {(path: string, body?: object) => Promise<unknown>} */
 export async function ask(path, body) {
+  const fail = () => {
+    throw new Error("telegraft cluster does not respond: it may have been stopped or suspended");
+  };
   const response = await fetch(path, {
     method: body ? "POST" : "GET",
     headers: { authorization: `Bearer ${token}` },
     body: body && JSON.stringify(body),
-  }).catch(() => {
-    throw new Error("telegraft cluster does not respond: it may have been stopped");
-  });
-  const answer = await response.json();
+    signal: AbortSignal.timeout(body ? POST_TIMEOUT_MS : POLL_TIMEOUT_MS),
+  }).catch(fail);
+  const answer = await response.json().catch(fail);
   if (response.ok) return answer;
   if (response.status === 400) throw new InvalidRequest(answer.detail);
   const holds = OBSTACLES[answer.obstacle];

@@ -73,9 +73,10 @@ function whyEmpty(own, { status }) {
   if (own.items.length > 0) return "";
   if (!status) return "Unknown: the replica does not respond.";
   if (own.applied === 0) return "None: it has applied no entry since its start.";
-  if (own.room === undefined) return `None: no replica has the room “${shownRoom().name}” yet.`;
+  const { name, isMissing } = shownRoom();
+  if (own.room === undefined && isMissing) return `None: no replica has the room “${name}” yet.`;
   if (own.after !== undefined) return "None in this room.";
-  return own.refusal ? `Unknown: ${own.refusal}.` : "";
+  return own.refusal ? `Unknown: ${own.refusal}.` : "Loading…";
 }
 
 /** Keeps a replica's box of messages subscribed to the chosen room.

@@ -4,6 +4,7 @@ import { drawTargets, resumeMessages } from "./chat.js";
 import { ask, countReached, disconnection, order, sleep, state, votersOf } from "./cluster.js";
 import { find, write } from "./dom.js";
 import { drawEvents } from "./events.js";
+import { drawWaiting } from "./kept.js";
 import { drawLinks } from "./links.js";
 import { drawChart, stop } from "./load.js";
 import { complain, hideOutdatedNotice } from "./notice.js";
@@ -44,6 +45,7 @@ function draw({ replicas, events, is_slow }, summary) {
   drawEvents(events);
   // This may add events, which are newer than the launcher's.
   resumeMessages();
+  drawWaiting();
   drawChart();
 }
 

@@ -10,14 +10,15 @@ import { join } from "./send.js";
 const [userField, roomField] = ["#user", "#room"].map((id) => /** @type {HTMLInputElement} */ (find(id)));
 for (const field of [userField, roomField]) field.value = sessionStorage.getItem(field.id) ?? field.value;
 
-/** The room that the lists show. Its `id` is missing while no replica is known to have the room.
- * @type {{name: string, id?: number, isSought?: boolean}} */
+/** The room that the lists show. It has no `id` while no replica is known to have the room, and `isMissing` once the
+ * replicas have been asked for it in vain.
+ * @type {{name: string, id?: number, isSought?: boolean, isMissing?: boolean}} */
 let room = { name: roomField.value };
 /** The names that the user has chosen, and the attempt to join with them, unless that has failed and may be repeated.
  * @type {{user: string, joined?: Promise<Joined>}} */
 let member = { user: userField.value };
 
-/** @type {() => {name: string, id?: number}} */
+/** @type {() => {name: string, id?: number, isMissing?: boolean}} */
 export const shownRoom = () => room;
 
 /** Takes the names from the form, and joins the room, unless that is done.
@@ -58,7 +59,10 @@ export function seekRoom() {
   if (sought.id !== undefined || sought.isSought) return;
   sought.isSought = true;
   ask("/find-room", { room: sought.name })
-    .then((found) => (sought.id ??= /** @type {{room_id: number | null}} */ (found).room_id ?? undefined), () => {})
+    .then((found) => {
+      sought.id ??= /** @type {{room_id: number | null}} */ (found).room_id ?? undefined;
+      sought.isMissing = sought.id === undefined;
+    }, () => {})
     .finally(() => (sought.isSought = false));
 }
 
