@@ -213,8 +213,8 @@ fn run_with(mut args: Args, tuning: Added) -> Result<Exit, Failure> {
             output::print(&format!("{}\n", verdict.map_err(Failure::failed)?))
         }
     };
-    if let Some(lost) = &outcome.lost_host {
-        say!("telegraft: {lost}");
+    for reason in outcome.lost_host.iter().chain(&outcome.changed_program) {
+        say!("telegraft: {reason}");
     }
     // Only the verdict is printed. The full report goes into the result directory.
     let mut reported = publish::write_only(&outcome.directory);
@@ -248,17 +248,22 @@ fn run_situations(request: &situations::Request, format: Format) -> Result<Exit,
     };
     let exit = match report.outcome() {
         Outcome::Violated => Exit::Inconsistent,
+        _ if report.changed_program().is_some() => Exit::Failed,
         Outcome::Interrupted => Exit::Interrupted,
         Outcome::Failed | Outcome::NotReached | Outcome::Skipped => Exit::Failed,
         Outcome::Passed => Exit::Done,
     };
-    exit.with_output(printed.and(output::print(&format!("{text}\n"))))
+    let printed = printed.and(output::print(&format!("{text}\n")));
+    if let Some(reason) = report.changed_program() {
+        say!("telegraft: {reason}");
+    }
+    exit.with_output(printed)
 }
 
 fn exit_code(outcome: &StressResult) -> Exit {
     match outcome.verdict.judgement {
         Judgement::Violated => Exit::Inconsistent,
-        _ if outcome.lost_host.is_some() => Exit::Failed,
+        _ if outcome.lost_host.is_some() || outcome.changed_program.is_some() => Exit::Failed,
         Judgement::Interrupted => Exit::Interrupted,
         Judgement::Failed | Judgement::Inconclusive => Exit::Failed,
         Judgement::Consistent => Exit::Done,

@@ -64,7 +64,6 @@ async fn the_printed_command_repeats_only_failed_and_unaudited_runs() {
     assert_eq!(row(2).audit, AuditResult::Ok);
     let log = format!("before-resume/1/data/{}/node-1.log", run_id(2));
     assert!(project.results().text(&log).contains("planted"));
-    assert!(!ended.stderr.contains("was modified"), "{}", ended.stderr);
     assert_eq!([1, 3, 4].map(row), before);
 
     let (_, advice) = ended
@@ -73,8 +72,10 @@ async fn the_printed_command_repeats_only_failed_and_unaudited_runs() {
         .expect(&ended.stderr);
     let command = advice.lines().next().expect("a command");
     file(project.path(), "library", "rebuilt");
-    let repeated = project.run(command).await.exits_with(3);
-    repeated.says(&["library was modified"]);
+    let refused = project.run(command).await.exits_with(1);
+    refused.says(&["library has changed"]);
+    file(project.path(), "library", "");
+    project.run(command).await.exits_with(3);
     assert_eq!(row(3).audit, AuditResult::Ok);
     assert_eq!([&row(1), &row(4)], [&before[0], &before[2]]);
     assert_eq!(

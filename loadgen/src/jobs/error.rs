@@ -12,6 +12,7 @@ use telegraft_generator::driver::NotInstalled;
 use telegraft_generator::plan::ScenarioError;
 
 use crate::hosts::HostError;
+use crate::jobs::program_files::ProgramChanged;
 use crate::jobs::run::RunError;
 
 /// Why a benchmark, a load or a search cannot be done.
@@ -67,16 +68,8 @@ pub enum JobError {
     #[error(transparent)]
     Hosts(#[from] HostError),
     /// A user's program or the baseline is no longer the build that the earlier runs measured.
-    #[error(
-        "stopped before {run_id}, because {changed} has changed since the earlier runs, and two builds must not be mixed. \
-         The results so far are kept. To measure the new build, repeat the original command with another --out"
-    )]
-    ProgramChanged {
-        /// The first run that would have measured another build.
-        run_id: String,
-        /// The file or the program.
-        changed: String,
-    },
+    #[error(transparent)]
+    ProgramChanged(#[from] ProgramChanged),
     /// One run failed. Others may still succeed.
     #[error("{run_id}: {reason}")]
     Run {
@@ -106,11 +99,12 @@ impl JobError {
         )
     }
 
-    /// Returns a function that adds the run's id to an error. An error of the result files is not
-    /// attributed to the run, because the next run would fail too.
+    /// Returns a function that adds the run's id to an error. An error of the result files and a
+    /// changed program are not attributed to the run, because the next run would fail too.
     pub(crate) fn in_run<E: Into<RunError>>(run_id: &str) -> impl Fn(E) -> JobError + '_ {
         move |error| match error.into() {
             RunError::Results(error) => JobError::Results(error),
+            RunError::ProgramChanged(error) => JobError::ProgramChanged(error),
             reason => JobError::Run {
                 run_id: run_id.to_owned(),
                 reason: Box::new(reason),

@@ -1,9 +1,8 @@
 //! The machines on which a job starts its clusters: this one, or the hosts of `--hosts`.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use telegraft_cluster::log::Durability;
@@ -19,7 +18,7 @@ use telegraft_testbed::LocalError;
 use telegraft_types::say;
 use tempfile::TempDir;
 
-use super::program_files::Build;
+use super::program_files::{Builds, Change, Step};
 use super::run::RunError;
 use super::{DATA, JobError, environment, new_nonce, result_dir};
 use crate::hosts::programs::Upload;
@@ -59,8 +58,7 @@ pub(crate) struct JobContext {
     pub(crate) nonce: String,
     /// Whether replicas have their data on a tmpfs.
     pub(crate) is_in_memory: bool,
-    /// The build of each user's program on this machine. That of Telegraft is the baseline's.
-    pub(super) builds: Arc<Mutex<BTreeMap<System, Build>>>,
+    pub(super) builds: Builds,
     pub(crate) stop: Stop,
     pub(crate) quiet: bool,
 }
@@ -79,7 +77,7 @@ impl JobContext {
             results,
             nonce,
             is_in_memory: false,
-            builds: Arc::default(),
+            builds: Builds::default(),
             stop,
             quiet,
         }
@@ -120,6 +118,15 @@ impl JobContext {
             None => is_in_memory(&probed),
         };
         Ok(probed)
+    }
+
+    /// Takes a step with the build of a user's program. Hosts need none, because they keep the copy
+    /// that they got before the first run.
+    pub(super) async fn check_build(&self, system: System, step: Step) -> Result<(), Change> {
+        if self.machines.are_remote() {
+            return Ok(());
+        }
+        self.builds.step(system, step).await
     }
 
     /// Writes `suite.toml` for a suite that needs no options of the job.

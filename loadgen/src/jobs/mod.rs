@@ -6,10 +6,10 @@
 //! | module | subject |
 //! |---|---|
 //! | `descriptors.rs`, `progress/` | the open files that a run needs, and the progress display |
+//! | `program_files/` | notices if a user's program changes |
 //! | `run/`, `error.rs` | the steps of one run, and why a job fails |
 //! | `pilot/` | calibrates the warm-up and the duration of a run |
 //! | `goals.rs`, `recordings.rs` | evaluates SLOs, and protects the replayed files |
-//! | `program_files/` | notices if a user's program changes |
 //! | `machines.rs` | starts clusters |
 //! | `system_files.rs` | checks a user's program |
 //! | `delegation.rs` | moves a job's runs to the generator's host |
@@ -38,6 +38,7 @@ use std::time::{Duration, SystemTime};
 
 pub use error::{JobError, ResumeError, SearchError};
 pub(crate) use machines::{JobContext, Machines};
+pub use program_files::ProgramChanged;
 pub(crate) use progress::Progress;
 use rand::TryRng as _;
 use rand::rngs::SysRng;

@@ -24,7 +24,7 @@ pub struct SystemRecord {
     /// The hash of the file's text.
     pub xxh3: String,
     /// The hash of the content of each file of the program, by the hash of its path. It is `None`
-    /// until the program has run on this machine, and in results of 0.2.0 and earlier.
+    /// until the program has run or was uploaded, and in results of 0.2.0 and earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program_files: Option<BTreeMap<String, String>>,
 }
@@ -71,7 +71,7 @@ impl ResultDir {
         self.write_json(&record_name(&record.name), record)
     }
 
-    /// Returns the file that describes a user's system, and whose age is that of the suite.
+    /// Returns the file that describes a user's system.
     pub fn system_path(&self, system: &str) -> PathBuf {
         let [record, copy] = [record_name, copy_name].map(|name| self.path().join(name(system)));
         if !record.exists() && copy.exists() {

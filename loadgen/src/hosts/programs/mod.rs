@@ -131,21 +131,6 @@ impl Upload {
     }
 }
 
-/// Returns a file of the program that was modified later than `reference`, unless it `is_exempt`.
-/// The program's files are those that hosts would get.
-pub(crate) fn file_newer_than(
-    program: &SystemFile,
-    reference: &Path,
-    is_exempt: impl Fn(&Path) -> bool,
-) -> Option<String> {
-    let modified = |path: &Path| path.metadata().ok()?.modified().ok();
-    let selection = Selection::new(program).ok()?;
-    let since = modified(reference)?;
-    let mut paths = selection.files().map(|path| program.directory.join(path));
-    let newer = paths.find(|path| modified(path) > Some(since) && !is_exempt(path))?;
-    Some(selection::printable_path(&newer))
-}
-
 impl ProgramDescription {
     /// Returns the system that runs in `parent/<name>`. Its file is leaked, because the public
     /// [`System`] is `Copy` and holds a `&'static SystemFile`. An agent registers its programs

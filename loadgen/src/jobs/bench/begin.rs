@@ -12,6 +12,7 @@ use telegraft_types::say;
 use super::plan::Plan;
 use super::prepared::PreparedSuite;
 use super::{Job, baseline, checks, lengths, pilots, programs};
+use crate::jobs::program_files::Builds;
 use crate::jobs::{JobContext, JobError, system_files};
 
 pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<PreparedSuite, JobError> {
@@ -21,7 +22,8 @@ pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<PreparedSuite, J
     lengths::fit_to_recordings(&mut plan, &job.overrides)?;
     // Prepare the machines first, so that a missing host or program leaves no empty result
     // directory.
-    let (machines, mut installed) = programs::prepare(job, &mut plan, stop).await?;
+    let builds = Builds::default();
+    let (machines, mut installed) = programs::prepare(job, &mut plan, &builds, stop).await?;
     installed.extend(baseline);
 
     let mut context = JobContext::create(
@@ -31,11 +33,12 @@ pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<PreparedSuite, J
         stop.clone(),
         job.quiet,
     )?;
+    context.builds = builds;
     let probed = context.probe(&job.build, plan.measured_time()).await?;
     pilots::calibrate(&mut plan, &context, &installed).await?;
     checks::warn_of_fault_schedules(&plan.runs);
 
-    system_files::record(&plan.suite.systems, &context.results)?;
+    system_files::record(&plan.suite.systems, &context.builds, &context.results)?;
     plan.replayed().write(&context.results)?;
     plan.store_suite(&context.nonce, &context.results)?;
     context.record(&probed)?;

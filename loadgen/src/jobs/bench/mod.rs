@@ -171,11 +171,12 @@ fn run_suite(job: Job, stop: Stop) -> BoxFuture<'static, Result<SuiteTotals, Job
         let mut totals = prepared.execute(&job).await?;
         judge::whole_suite(&prepared.plan, &prepared.context.results, &mut totals)?;
         // The situations need neither the machines nor the lock of the result directory.
+        let builds = prepared.context.builds.clone();
         drop(prepared.context);
         for stress_job in stress::jobs(&prepared.plan.suite, &job) {
             if stress_job.system.file().is_some() && !totals.interrupted {
                 let names = stress::situation_names(&prepared.plan.options);
-                stress::run_situations(stress_job, &names, &stop, &mut totals).await?;
+                stress::run_situations(stress_job, &names, &builds, &stop, &mut totals).await?;
             }
         }
         Ok(totals)

@@ -1,6 +1,7 @@
 //! Executes the runs of a suite, whether it is new or resumed.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -22,7 +23,6 @@ use crate::jobs::delegation::{Work, WorkKind};
 use crate::jobs::run::{PlannedRun, RunResult};
 use crate::jobs::stress::StressRun;
 use crate::jobs::{JobContext, JobError, Progress, RunDurations};
-use crate::threads::{blocking, lock};
 
 /// The file in which the generator's host records operations, below the result directory.
 const RECORDING: &str = "latency/recording.csv";
@@ -144,31 +144,6 @@ impl PreparedSuite {
     }
 }
 
-/// Checks that a stress run of a user's program would test the build of the earlier runs. The build
-/// that is kept for Telegraft is the baseline, which no stress run uses.
-async fn check_build(run: &StressRun, context: &JobContext) -> Result<(), JobError> {
-    let earlier = lock(&context.builds)
-        .iter()
-        .find(|(system, _)| system.file().is_some() && system.name() == run.system)
-        .map(|(_, build)| build.clone());
-    if let Some(mut build) = earlier
-        && let Err(change) = blocking(move || build.verify()).await
-    {
-        return Err(JobError::ProgramChanged {
-            run_id: run.run_id.clone(),
-            changed: change.describe(&run.system),
-        });
-    }
-    Ok(())
-}
-
-/// Interrupts the suite. The job does not fail, so that the earlier runs get their report and verdict.
-fn stop_for_changed_program(error: &JobError, totals: &mut SuiteTotals) {
-    totals.notes.push(format!("telegraft: {error}"));
-    totals.has_changed_program = true;
-    totals.interrupted = true;
-}
-
 impl RunList {
     /// The loop of `bench`: executes those of the suite's `runs` that are listed, and then the
     /// stress runs.
@@ -218,9 +193,7 @@ impl RunList {
                     totals.add_failure(failure, context, &progress)?;
                     totals.notes.push(error.to_string());
                 }
-                Err(error @ JobError::ProgramChanged { .. }) => {
-                    stop_for_changed_program(&error, &mut totals);
-                }
+                Err(JobError::ProgramChanged(error)) => totals.stop_for_changed_program(error),
                 Err(error) => return Err(error),
             }
             totals.interrupted |= context.stop.is_stopped();
@@ -229,11 +202,6 @@ impl RunList {
             }
         }
         for run in self.stress {
-            if !totals.interrupted
-                && let Err(error) = check_build(&run, context).await
-            {
-                stop_for_changed_program(&error, &mut totals);
-            }
             if !totals.interrupted {
                 progress.begin(&run.run_id, stress_lengths(&run));
                 // A stress run shows its own progress.
@@ -352,6 +320,13 @@ fn stress_lengths(run: &StressRun) -> RunDurations {
 }
 
 impl SuiteTotals {
+    /// Interrupts the suite. The job does not fail, so that the earlier runs get their report and verdict.
+    pub(super) fn stop_for_changed_program(&mut self, reason: impl Display) {
+        self.notes.push(format!("telegraft: {reason}"));
+        self.has_changed_program = true;
+        self.interrupted = true;
+    }
+
     /// Counts a run whose results were written.
     fn add(&mut self, result: RunResult) {
         self.runs += 1;

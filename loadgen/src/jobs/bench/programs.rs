@@ -15,6 +15,7 @@ use super::plan::Plan;
 use crate::check::interface::PeerLinks;
 use crate::hosts::overview::{PlannedCluster, warn_of_timeouts};
 use crate::jobs::machines::ClusterNeeds;
+use crate::jobs::program_files::{Builds, Step};
 use crate::jobs::run::RunError;
 use crate::jobs::{JobError, Machines, system_files};
 
@@ -23,9 +24,16 @@ use crate::jobs::{JobError, Machines, system_files};
 pub(super) async fn prepare(
     job: &Job,
     plan: &mut Plan,
+    builds: &Builds,
     stop: &Stop,
 ) -> Result<(Arc<Machines>, Vec<Installed>), JobError> {
-    check_user_programs(job, plan, stop).await?;
+    check_user_programs(job, plan, builds, stop).await?;
+    for upload in &plan.uploads {
+        // Only a resumed suite can have another build here, and it checks that after the upload.
+        let _ = builds
+            .step(System::File(upload.file), Step::BeforeUpload)
+            .await;
+    }
     let runs: Vec<_> = plan.runs_left().map(|run| &run.settings).collect();
     let stress_replicas = plan.stress_left().next().map_or(1, |run| run.replicas());
     let replicas = runs
@@ -58,7 +66,12 @@ pub(super) async fn prepare(
 /// Checks the program of each system file once for each number of replicas, from the lowest. Many
 /// Rafts count votes only when a peer answers, and so never lead alone. The suite then goes on
 /// without that size, if it has another.
-async fn check_user_programs(job: &Job, plan: &mut Plan, stop: &Stop) -> Result<(), JobError> {
+async fn check_user_programs(
+    job: &Job,
+    plan: &mut Plan,
+    builds: &Builds,
+    stop: &Stop,
+) -> Result<(), JobError> {
     let runs = plan.runs_left().map(|run| &run.settings);
     let clusters: BTreeSet<_> = runs.map(|run| (run.system, run.replicas)).collect();
     let mut warned = Vec::new();
@@ -69,7 +82,8 @@ async fn check_user_programs(job: &Job, plan: &mut Plan, stop: &Stop) -> Result<
                 .runs_left()
                 .any(|run| run.settings.system == system && run.needs_proxies());
         let links = PeerLinks::proxied_if(needs_proxies, Links::Direct);
-        let checked = system_files::check(system, size, links, &job.binary, stop, job.quiet).await;
+        let checked =
+            system_files::check(system, size, links, &job.binary, builds, stop, job.quiet).await;
         if plan.suite.replicas != [1]
             && let Err(JobError::Run { reason, .. }) = &checked
             && let RunError::Interface(error) = &**reason

@@ -19,7 +19,7 @@ use super::leftovers::Leftovers;
 use super::plan::Plan;
 use super::prepared::PreparedSuite;
 use super::{Job, SUITE_FILE, baseline, checks, failures, lengths, programs, reuse};
-use crate::jobs::system_files::RecordedBuilds;
+use crate::jobs::program_files::{Builds, Step};
 use crate::jobs::{JobContext, JobError, Machines, ResumeError, system_files};
 
 /// Plans the suite that `directory` has stored, and clears the leftovers of its missing runs. The
@@ -61,17 +61,22 @@ pub(super) async fn interrupted_suite(
     let mut installed = Vec::new();
     // Only the runs that are left need their hosts and programs.
     if !missing.is_empty() {
-        (machines, installed) = programs::prepare(job, &mut plan, stop).await?;
+        (machines, installed) = programs::prepare(job, &mut plan, &builds, stop).await?;
+        if machines.are_remote() {
+            // No later check covers an edit before the end of the upload.
+            check_user_builds(&plan, &builds)
+                .await
+                .map_err(resume_error)?;
+        }
         check_versions(directory, &installed, &plan).map_err(resume_error)?;
     }
     let results = stored
         .make_room(&plan, &missing, job)
         .map_err(resume_error)?;
     let mut context = JobContext::new(machines, results, nonce, stop.clone(), job.quiet);
+    context.builds = builds;
     if !missing.is_empty() {
-        if !plan.finished.is_empty() {
-            system_files::expect_builds(&context, &user_systems, builds);
-        }
+        system_files::record(&user_systems, &context.builds, &context.results)?;
         installed.extend(baseline);
         let probed = context.probe(&job.build, plan.measured_time()).await?;
         record_environment(&context.results, &probed, &plan)?;
@@ -146,12 +151,12 @@ async fn check_comparability(
     plan: &Plan,
     job: &Job,
     results: &ResultDir,
-    builds: &RecordedBuilds,
+    builds: &Builds,
 ) -> Result<(), ResumeError> {
     if plan.finished.is_empty() || plan.ids_left().is_empty() {
         return Ok(());
     }
-    let checked = check_environment(job, results).and_then(|()| check_user_builds(plan, builds));
+    let checked = check_environment(job, results).and(check_user_builds(plan, builds).await);
     // With a precision, the plan also has runs that may never be needed.
     if checked.is_err()
         && let Some(rounds) = plan.rounds
@@ -165,12 +170,12 @@ async fn check_comparability(
 }
 
 /// Refuses another build of a user's program that has runs left.
-fn check_user_builds(plan: &Plan, builds: &RecordedBuilds) -> Result<(), ResumeError> {
-    for (&system, build) in builds {
+async fn check_user_builds(plan: &Plan, builds: &Builds) -> Result<(), ResumeError> {
+    for &system in &plan.suite.systems {
         let has_runs_left = plan.runs_left().any(|run| run.settings.system == system)
             || plan.stress_left().any(|run| run.system == system.name());
-        if has_runs_left && let Err(change) = build {
-            return Err(ResumeError::ProgramChanged(change.describe(system.name())));
+        if has_runs_left && let Err(change) = builds.step(system, Step::Verify).await {
+            return Err(ResumeError::ProgramChanged(change.to_string()));
         }
     }
     Ok(())

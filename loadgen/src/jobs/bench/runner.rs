@@ -6,9 +6,9 @@ use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use telegraft_formats::results::DelayBy;
+use telegraft_formats::results::{DelayBy, ResultsError};
 use telegraft_formats::systems::{Promise, System};
-use telegraft_formats::workload::counted;
+use telegraft_formats::workload::{FaultAction, counted};
 use telegraft_generator::audit;
 use telegraft_generator::driver::{Endpoint, Installed};
 use telegraft_generator::plan::Scenario;
@@ -17,13 +17,12 @@ use telegraft_types::Network;
 
 use super::{baseline, full_disk, leader};
 use crate::jobs::pilot::{self, Settling};
-use crate::jobs::program_files::{Build, Change, ProgramFiles};
+use crate::jobs::program_files::Step;
 use crate::jobs::run::{
     Audited, Cluster, Generators, Origin, PlannedRun, Run, RunError, RunOptions, RunResult, summary,
 };
 use crate::jobs::{JobContext, JobError, Progress, system_files};
 use crate::launch::{Launcher, Spec};
-use crate::threads::{blocking, lock};
 
 /// The summary of a shorter run is overwritten by the next one, because a suite has hundreds of
 /// such runs.
@@ -94,11 +93,7 @@ impl Runner {
         if let Some(audited) = &mut audited {
             audited.facts.has_full_disk =
                 full_disk::has_disturbed(run, audited, &launcher.urls()).await;
-            let system = run.settings().system;
-            if system.file().is_some() {
-                let builds = lock(&self.context.builds);
-                audited.facts.program_hash = builds.get(&system).map(|build| build.hash);
-            }
+            self.check_build_after_load(run, audited).await?;
         }
         if let Some(audited) = &mut audited
             && let Some(first_leader) = first_leader
@@ -133,57 +128,71 @@ impl Runner {
         progress: &Progress,
     ) -> Result<Option<Box<dyn Launcher>>, JobError> {
         progress.stage("starting the cluster");
-        // Hosts keep the copy of the program that they got before the first run.
-        let program_files = match planned.settings.system.file() {
-            Some(file) if !self.context.machines.are_remote() => {
-                Some(blocking(|| ProgramFiles::find(file)).await)
-            }
-            // The baseline's only file is known.
-            _ if planned.is_baseline() => Some(ProgramFiles::default()),
-            _ => None,
-        };
+        let system = planned.settings.system;
+        let _ = self.context.check_build(system, Step::BeforeStart).await;
         let starting = self.start_cluster(planned, data_dir);
         let Some(started) = self.context.stop.unless_stopped(starting).await else {
             // Dropping the future has ended the processes that it had started.
             let _ = fs::remove_dir_all(data_dir);
             return Ok(None);
         };
-        let launcher = started.map_err(|error| self.start_error(planned, error))?;
-        if let Some(files) = program_files
-            && let Err(error) = self.check_build(planned, files).await
-        {
-            let _ = launcher.kill_all().await;
+        // A half-finished edit also explains a failed start.
+        let step = match started {
+            Ok(_) => Step::AfterStart,
+            Err(_) => Step::Verify,
+        };
+        let checked = match self.installed(planned) {
+            Some(installed) if planned.is_baseline() => {
+                let build = baseline::build(installed);
+                self.context.builds.verify_baseline(build).await
+            }
+            _ => self.context.check_build(system, step).await,
+        };
+        if let Err(change) = checked {
+            if let Ok(launcher) = started {
+                let _ = launcher.kill_all().await;
+            }
             let _ = fs::remove_dir_all(data_dir);
-            return Err(error);
+            return Err(change.before(&planned.id).into());
         }
+        let launcher = started.map_err(|error| self.start_error(planned, error))?;
+        self.record_build(system)?;
         Ok(Some(launcher))
     }
 
-    /// Checks that a user's program or the baseline has just started with the build of its earlier
-    /// runs.
-    async fn check_build(&self, planned: &PlannedRun, files: ProgramFiles) -> Result<(), JobError> {
-        let system = planned.settings.system;
-        let earlier = lock(&self.context.builds).get(&system).cloned();
-        let earlier = earlier.or_else(|| self.installed(planned).map(baseline::build));
-        let build = if let Some(mut build) = earlier {
-            let verified = blocking(move || {
-                build.verify()?;
-                build.watch(files);
-                Ok(build)
-            });
-            verified
-                .await
-                .map_err(|change: Change| JobError::ProgramChanged {
-                    run_id: planned.id.clone(),
-                    changed: change.describe(system.name()),
-                })?
-        } else {
-            let build = blocking(move || Build::first(files)).await;
-            system_files::record_build(system, &build, &self.context.results)?;
-            build
-        };
-        lock(&self.context.builds).insert(system, build);
-        Ok(())
+    /// Checks that a run of a user's program has measured the build of the earlier runs.
+    async fn check_build_after_load(
+        &self,
+        run: &Run,
+        audited: &mut Audited,
+    ) -> Result<(), RunError> {
+        let context = &self.context;
+        let system = run.settings().system;
+        if system.file().is_none() || run.stop.is_stopped() {
+            return Ok(());
+        }
+        let mut checked = context.check_build(system, Step::AfterLoad).await;
+        let mut actions = run.workload().faults.iter().map(|fault| fault.action);
+        // A replica that was started again has loaded the files as they were then.
+        if actions.any(|action| matches!(action, FaultAction::Kill | FaultAction::Restart))
+            || run.settings().extra_settings.elections() > 0
+        {
+            checked = context.check_build(system, Step::Verify).await;
+        }
+        // ⚠ A violation is never discarded. The next start stops the job.
+        if !matches!(audited.audit, audit::Verdict::Violated(_)) {
+            checked.map_err(|change| change.during(&run.planned.id))?;
+        }
+        audited.facts.program_hash = context.builds.hash(system);
+        Ok(self.record_build(system)?)
+    }
+
+    fn record_build(&self, system: System) -> Result<(), ResultsError> {
+        // The record of a program on hosts is complete before its first run.
+        if self.context.machines.are_remote() {
+            return Ok(());
+        }
+        system_files::record(&[system], &self.context.builds, &self.context.results)
     }
 
     /// Stops the cluster that was started in `data_dir`, and writes the results of its last run.
@@ -207,8 +216,10 @@ impl Runner {
             },
             stopped: launcher.kill_all().await,
         };
-        let Some(audited) = audited.map_err(JobError::in_run(&planned.id))? else {
+        if matches!(audited, Ok(None) | Err(RunError::ProgramChanged(_))) {
             let _ = fs::remove_dir_all(data_dir);
+        }
+        let Some(audited) = audited.map_err(JobError::in_run(&planned.id))? else {
             return Ok(None);
         };
         // Write the results first, so that no later failure loses them.

@@ -9,6 +9,7 @@ use telegraft_types::say;
 use tokio::runtime::Builder;
 
 use super::{Job, SuiteTotals};
+use crate::jobs::program_files::Builds;
 use crate::jobs::stress::StressError;
 use crate::jobs::stress::situations::{self, Outcome, Request};
 use crate::jobs::{JobContext, JobError, Progress, stress};
@@ -98,12 +99,13 @@ pub(super) fn situation_names(options: &JobOptions) -> Vec<String> {
 pub(super) async fn run_situations(
     job: stress::Job,
     names: &[String],
+    builds: &Builds,
     stop: &Stop,
     totals: &mut SuiteTotals,
 ) -> Result<(), JobError> {
     let id = format!("situations-{}", job.system);
     let quiet = job.quiet;
-    let request = Request::resuming(names, totals.directory.join(&id), job);
+    let request = Request::resuming(names, totals.directory.join(&id), job, builds.clone());
     let task_stop = stop.clone();
     let running = on_own_runtime(&id, async move || {
         let mut has_run = false;
@@ -125,8 +127,14 @@ pub(super) async fn run_situations(
                 totals.has_failed_check = true;
                 totals.notes.push(report.text());
             }
+            if let Some(reason) = report.changed_program() {
+                totals.stop_for_changed_program(reason);
+            }
         }
         Err(_) if stop.is_stopped() => {}
+        Err(StressError::Job(JobError::ProgramChanged(error))) => {
+            totals.stop_for_changed_program(error)
+        }
         Err(error) => {
             totals.failed += 1;
             totals.notes.push(format!("{id}: {error}"));
@@ -155,6 +163,9 @@ pub(super) async fn execute(
     match result {
         Ok(result) => {
             totals.runs += 1;
+            if let Some(reason) = &result.changed_program {
+                totals.stop_for_changed_program(reason);
+            }
             match result.verdict.judgement {
                 Judgement::Consistent | Judgement::Interrupted => {
                     let skipped = result.verdict.skipped.iter();
@@ -169,6 +180,9 @@ pub(super) async fn execute(
             totals.notes.push(format!("{id}:\n{}", result.summary));
         }
         Err(StressError::Interrupted) => {}
+        Err(StressError::Job(JobError::ProgramChanged(error))) => {
+            totals.stop_for_changed_program(error)
+        }
         Err(error) => {
             let failure = FailureRow::new(&id, &system, FailureKind::Error, &error.to_string());
             totals.add_failure(failure, context, progress)?;

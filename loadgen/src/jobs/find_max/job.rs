@@ -33,6 +33,7 @@ use crate::jobs::descriptors::{self, GENERATOR_RESERVE, SERVER_RESERVE};
 use crate::jobs::load::{check_delivery_support, single_run_suite};
 use crate::jobs::machines::ClusterNeeds;
 use crate::jobs::pilot::ExplicitOptions;
+use crate::jobs::program_files::Builds;
 use crate::jobs::run::{PlannedRun, generators};
 use crate::jobs::{
     JobContext, JobError, Machines, Progress, SearchError, result_dir, system_files,
@@ -109,7 +110,7 @@ fn boxed_search(
     stop: Stop,
 ) -> Pin<Box<dyn Future<Output = Result<SearchResult, JobError>>>> {
     Box::pin(async move {
-        let mut configuration = SearchConfiguration::check(&job, &stop).await?;
+        let mut configuration = SearchConfiguration::check(&job, Builds::default(), &stop).await?;
         let machines = configuration.machines(&job, &stop).await?;
         let context = configuration
             .create_context(&job, machines, job.out.as_deref(), &stop)
@@ -144,13 +145,15 @@ pub async fn run_sizes(
 }
 
 async fn interleave(job: Job, sizes: &[usize], stop: &Stop) -> Result<SizeResults, JobError> {
+    // All sizes must measure the same build of a user's program.
+    let builds = Builds::default();
     let mut configurations = Vec::new();
     for &replicas in sizes {
         let sized_job = Job {
             replicas,
             ..job.clone()
         };
-        configurations.push(SearchConfiguration::check(&sized_job, stop).await?);
+        configurations.push(SearchConfiguration::check(&sized_job, builds.clone(), stop).await?);
     }
     let largest = configurations
         .iter()
@@ -161,7 +164,6 @@ async fn interleave(job: Job, sizes: &[usize], stop: &Stop) -> Result<SizeResult
     let directory = parent.path().to_owned();
     let unused_latency_dir = directory.join("latency");
     fs::remove_dir(&unused_latency_dir).map_err(ResultsError::io("remove", &unused_latency_dir))?;
-    let builds = Arc::default();
     let mut contexts = Vec::new();
     let mut results: Vec<SearchResult> = Vec::new();
     'rounds: for round in 1..=job.repeats {
@@ -176,11 +178,9 @@ async fn interleave(job: Job, sizes: &[usize], stop: &Stop) -> Result<SizeResult
             }
             if round == 1 {
                 let out = directory.join(format!("replicas-{replicas}"));
-                let mut context = configuration
+                let context = configuration
                     .create_context(&job, Arc::clone(&machines), Some(&out), stop)
                     .await?;
-                // All sizes must measure the same build of a user's program.
-                context.builds = Arc::clone(&builds);
                 contexts.push(context);
             }
             let mut outcome = configuration.search_until(round, &contexts[index]).await?;
@@ -305,12 +305,17 @@ struct SearchConfiguration {
     /// The cluster, if it is already up.
     cluster: Option<TargetCluster>,
     uploads: Vec<Upload>,
+    builds: Builds,
     task: SearchTask,
 }
 
 impl SearchConfiguration {
     /// Checks the job and its system, and writes nothing.
-    async fn check(job: &Job, stop: &Stop) -> Result<SearchConfiguration, JobError> {
+    async fn check(
+        job: &Job,
+        builds: Builds,
+        stop: &Stop,
+    ) -> Result<SearchConfiguration, JobError> {
         let uploads = Upload::all(&[job.system], job.hosts.as_ref())?;
         let (mut suite, options) = prepare(job)?;
         let workload = &suite.workloads[0];
@@ -346,8 +351,15 @@ impl SearchConfiguration {
             say!("warning: {warning}");
         }
         let links = PeerLinks::proxied_if(probe.needs_proxies(), Links::Direct);
-        let checking =
-            system_files::check(job.system, replicas, links, &job.binary, stop, job.quiet);
+        let checking = system_files::check(
+            job.system,
+            replicas,
+            links,
+            &job.binary,
+            &builds,
+            stop,
+            job.quiet,
+        );
         if let Some(warning) = checking.await? {
             say!("{warning}");
         }
@@ -361,6 +373,7 @@ impl SearchConfiguration {
             suite,
             cluster,
             uploads,
+            builds,
             task,
         })
     }
@@ -391,7 +404,8 @@ impl SearchConfiguration {
         };
         warn_of_timeouts(machines.testbed(), &[cluster]);
         let mut context = JobContext::create(machines, out, &suite.name, stop.clone(), job.quiet)?;
-        system_files::record(&suite.systems, &context.results)?;
+        context.builds = self.builds.clone();
+        system_files::record(&suite.systems, &self.builds, &context.results)?;
         context.store_suite(suite)?;
         context.results.write(UNFINISHED, b"")?;
         let length = suite.duration * TYPICAL_PROBES;

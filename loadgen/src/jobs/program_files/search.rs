@@ -1,6 +1,6 @@
-//! Finds the files with a program's code, from its command alone. `docs/rules.md` has the rules.
+//! Finds the files of a program: those that its system file names, and the code that these use.
 
-use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::fs::{self, File};
 use std::io::Read as _;
 use std::os::unix::fs::MetadataExt as _;
@@ -8,6 +8,7 @@ use std::path::{Component, Path, PathBuf};
 
 use telegraft_formats::systems::{SystemFile, in_path};
 
+use super::mentions::Mentions;
 use crate::hosts::programs::SCRIPT_EXTENSIONS;
 
 /// The extensions of archives and modules that hold only code.
@@ -28,9 +29,10 @@ const INTERPRETERS: [(&str, &str); 4] = [
 ];
 /// The names, without extension, of the scripts that stand for their directory.
 const ENTRY_NAMES: [&str; 4] = ["__main__", "__init__", "index", "init"];
-/// A directory with one of these files is a result directory, cargo's build directory or a virtual
-/// environment.
-const FOREIGN_DIRECTORY_MARKS: [&str; 3] = ["environment.json", "CACHEDIR.TAG", "pyvenv.cfg"];
+/// A directory with one of these files is cargo's build directory or a virtual environment.
+const FOREIGN_DIRECTORY_MARKS: [&str; 2] = ["CACHEDIR.TAG", "pyvenv.cfg"];
+/// The highest replica id for which a name like `node-{id}.toml` is tried.
+const MAX_ID: u32 = 64;
 const SHEBANG: &[u8] = b"#!";
 const ELF: &[u8] = b"\x7fELF";
 /// Separates the paths in `--main=a.js`, in `a.jar:b.jar`, and in the argument of `sh -c`.
@@ -41,6 +43,14 @@ const STICKY: u32 = 0o1000;
 const MAX_ENTRIES: usize = 100_000;
 /// The most bytes of a script that are searched for names.
 const MAX_SCRIPT_BYTES: u64 = 1 << 20;
+
+/// The files of a program.
+#[derive(Debug, Default)]
+pub(super) struct Found {
+    pub(super) code: BTreeSet<PathBuf>,
+    /// The other files that the user has named. Some may be the program's output.
+    pub(super) data: BTreeSet<PathBuf>,
+}
 
 /// Returns the executable of a command.
 pub(super) fn executable(program: &SystemFile) -> Option<PathBuf> {
@@ -53,7 +63,7 @@ pub(super) fn executable(program: &SystemFile) -> Option<PathBuf> {
 }
 
 /// Returns the executable, and the files with code that the arguments name.
-fn named_files(program: &SystemFile) -> BTreeSet<PathBuf> {
+fn named_code(program: &SystemFile) -> BTreeSet<PathBuf> {
     let mut files: BTreeSet<PathBuf> = executable(program).into_iter().collect();
     for (position, word) in program.command.iter().enumerate().skip(1) {
         let names = word.split(SEPARATORS).chain([word.as_str()]);
@@ -67,11 +77,11 @@ fn named_files(program: &SystemFile) -> BTreeSet<PathBuf> {
     files
 }
 
-/// Returns the [`named_files`], the code in the named directories, and the scripts that any of
-/// these mention.
-pub(super) fn all_files(program: &SystemFile) -> BTreeSet<PathBuf> {
+/// Returns the files that the command names or `files` lists, the code in the directories that the
+/// command names, and the scripts that the command's scripts import.
+pub(super) fn all_files(program: &SystemFile) -> Found {
     let mut search = Search {
-        files: BTreeSet::new(),
+        found: Found::default(),
         unread: VecDeque::new(),
         listings: HashMap::new(),
         entries_left: MAX_ENTRIES,
@@ -86,20 +96,25 @@ pub(super) fn all_files(program: &SystemFile) -> BTreeSet<PathBuf> {
         .first()
         .is_some_and(|word| !word.contains('/'))
     {
-        search.files.extend(executable(program));
+        search.found.code.extend(executable(program));
     }
-    for file in named_files(program) {
+    for file in named_code(program) {
         search.add(file);
     }
-    search.add_directories(program);
+    search.add_arguments(program);
     while let Some(script) = search.unread.pop_front() {
         search.add_mentioned(&script, &program.directory);
     }
-    search.files
+    for name in program.listed_files() {
+        search.add_listed(&program.directory, &name);
+    }
+    let Found { code, mut data } = search.found;
+    data.retain(|path| !code.contains(path));
+    Found { code, data }
 }
 
 struct Search {
-    files: BTreeSet<PathBuf>,
+    found: Found,
     /// The files that have not been searched for names yet.
     unread: VecDeque<PathBuf>,
     listings: HashMap<PathBuf, Vec<PathBuf>>,
@@ -110,17 +125,47 @@ struct Search {
 
 impl Search {
     fn add(&mut self, file: PathBuf) {
-        if file.is_file() && self.files.insert(file.clone()) {
+        if file.is_file() && self.found.code.insert(file.clone()) {
             self.unread.push_back(file);
         }
     }
 
-    /// Adds the code in the directories that the command names.
-    fn add_directories(&mut self, program: &SystemFile) {
+    /// Adds a file that the user has named, whatever its type.
+    fn add_named(&mut self, file: PathBuf) {
+        if !file.is_file() || is_hidden(&file) {
+            return;
+        }
+        if is_code(&file) || COMPILED_EXTENSIONS.contains(&extension(&file)) {
+            self.found.code.insert(file);
+        } else {
+            self.found.data.insert(file);
+        }
+    }
+
+    /// Adds an item of `files`. The whole directory adds nothing, because it has unrelated files too.
+    fn add_listed(&mut self, directory: &Path, name: &str) {
+        let root = directory.join(name);
+        if contains(&root, directory) {
+            return;
+        }
+        let mut unvisited = vec![root.clone()];
+        while let Some(path) = unvisited.pop() {
+            if !path.is_dir() {
+                self.add_named(path);
+            } else if (path == root || !path.is_symlink()) && !is_output_directory(&path) {
+                unvisited.extend(self.list(&path));
+            }
+        }
+    }
+
+    /// Adds the files that the arguments name, and the code in the directories that they name.
+    fn add_arguments(&mut self, program: &SystemFile) {
         let arguments = program.command.iter().skip(1);
         let names = arguments.flat_map(|word| {
             let is_path = program.directory.join(word).exists();
+            let spaced_value = word.split_once('=').map(|(_, value)| value);
             words(word)
+                .chain(spaced_value.filter(|value| value.contains(' ')))
                 .filter(move |_| !is_path)
                 .chain(is_path.then_some(word.as_str()))
         });
@@ -141,6 +186,12 @@ impl Search {
                 self.add_directory(&path, contains(&path, &working_directory));
             } else if is_code(&path) {
                 self.add(path);
+            } else if name.contains("{id}") {
+                for id in 1..=MAX_ID {
+                    self.add_named(working_directory.join(name.replace("{id}", &id.to_string())));
+                }
+            } else {
+                self.add_named(path);
             }
             previous = name;
         }
@@ -171,14 +222,14 @@ impl Search {
         }
     }
 
-    /// Adds the scripts that `script` mentions: those beside it, and those in the subdirectories
+    /// Adds the scripts that `script` imports: those beside it, and those in the subdirectories
     /// that it mentions. A shell script also starts programs from the `working_directory`.
     fn add_mentioned(&mut self, script: &Path, working_directory: &Path) {
         let Some(text) = script_text(script) else {
             return;
         };
-        let names = names_in(&text);
         let language = language(script, &text);
+        let Mentions { anywhere, imported } = Mentions::find(&text, language);
         let is_shell = language == "sh";
         let roots = script
             .parent()
@@ -187,10 +238,12 @@ impl Search {
         let roots: Vec<PathBuf> = roots.map(Path::to_owned).collect();
         let mut directories = VecDeque::from(roots.clone());
         while let Some(directory) = directories.pop_front() {
-            let is_subdirectory = !roots.contains(&directory);
+            let is_package =
+                !roots.contains(&directory) && imported.contains(file_name(&directory));
             for path in self.list(&directory) {
-                let is_named = names.contains(file_name(&path));
-                let is_imported = names.contains(stem(&path)) || is_subdirectory && is_entry(&path);
+                // A script may extend its search path by a directory, and import from there.
+                let is_named = anywhere.contains(file_name(&path));
+                let is_imported = imported.contains(stem(&path)) || is_package && is_entry(&path);
                 if is_named && is_code_directory(&path) {
                     directories.push_back(path);
                 } else if is_shell && is_named && is_code(&path)
@@ -213,7 +266,7 @@ impl Search {
             .map(|entry| entry.path())
             .collect();
         self.entries_left -= paths.len();
-        paths.retain(|path| !file_name(path).starts_with('.'));
+        paths.retain(|path| !is_hidden(path));
         paths.sort();
         self.listings.insert(directory.to_owned(), paths.clone());
         paths
@@ -240,6 +293,10 @@ fn extension(path: &Path) -> &str {
     path.extension()
         .and_then(|name| name.to_str())
         .unwrap_or_default()
+}
+
+fn is_hidden(path: &Path) -> bool {
+    file_name(path).starts_with('.')
 }
 
 fn is_entry(script: &Path) -> bool {
@@ -278,8 +335,17 @@ fn is_code_directory(path: &Path) -> bool {
             .any(|mark| path.join(mark).exists())
     };
     path.symlink_metadata().is_ok_and(|entry| entry.is_dir())
-        && !matches!(file_name(path), "node_modules" | "__pycache__")
+        && file_name(path) != "node_modules"
         && !is_marked()
+        && !is_output_directory(path)
+}
+
+/// Whether `path` is Python's cache or a result directory.
+fn is_output_directory(path: &Path) -> bool {
+    let has = |name: &str| path.join(name).exists();
+    file_name(path) == "__pycache__"
+        || has("environment.json") && has("suite.toml")
+        || has("situations.json")
 }
 
 /// Whether `path` is an executable, a script or an archive of code.
@@ -309,22 +375,6 @@ fn script_text(path: &Path) -> Option<String> {
     is_script.then(|| String::from_utf8_lossy_owned(head(path, MAX_SCRIPT_BYTES)))
 }
 
-/// Returns the words outside lines of comments: `raft-log.js` gives itself, `raft-log` and `js`.
-fn names_in(script: &str) -> HashSet<&str> {
-    let is_comment = |line: &&str| {
-        let line = line.trim_start();
-        ["#", "//", "/*", "* ", "-- "]
-            .iter()
-            .any(|start| line.starts_with(start))
-    };
-    let lines = script.lines().filter(|line| !is_comment(line));
-    let is_separator = |c: char| !c.is_alphanumeric() && !"_-.".contains(c);
-    let words = lines.flat_map(|line| line.split(is_separator));
-    words
-        .flat_map(|word| word.split('.').chain([word]))
-        .collect()
-}
-
 /// Returns a path without `.`, relative to the program's directory if it is inside.
 pub(super) fn relative(path: &Path, program: &SystemFile) -> PathBuf {
     let path = path.strip_prefix(&program.directory).unwrap_or(path);
@@ -337,10 +387,10 @@ pub(super) fn relative(path: &Path, program: &SystemFile) -> PathBuf {
 mod tests {
     use super::*;
 
-    const PROJECT: [(&str, &str); 29] = [
+    const PROJECT: &[(&str, &str)] = &[
         (
             "node.py",
-            "# See plot.py\nimport raft\nfrom store import log\nopen('state.json')",
+            "# See plot.py\nimport raft\nfrom store import log\nopen('state.json', plot)",
         ),
         ("raft.py", "from timers import now"),
         ("timers.py", ""),
@@ -369,17 +419,82 @@ mod tests {
         ("target/CACHEDIR.TAG", ""),
         ("target/macro.so", ""),
         ("results/environment.json", ""),
+        ("results/suite.toml", ""),
         ("results/data/State.class", ""),
+        ("conf/1.toml", ""),
+        ("conf/2.toml", ""),
+        ("conf/.1.toml.swp", ""),
+        ("conf/deep/environment.json", ""),
+        ("conf/old/situations.json", ""),
+        ("my settings", ""),
+        (".env", ""),
     ];
 
-    #[test]
-    fn the_code_of_a_command_is_found_and_nothing_else() {
+    fn project() -> tempfile::TempDir {
         let directory = tempfile::tempdir().unwrap();
         for (name, text) in PROJECT {
             let path = directory.path().join(name);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, text).unwrap();
         }
+        directory
+    }
+
+    /// Returns the names of the code and of the other files. Commas separate the command's words.
+    fn search(directory: &Path, command: &str, files: &str) -> [String; 2] {
+        let program = SystemFile {
+            directory: directory.to_owned(),
+            command: command.split(',').map(str::to_owned).collect(),
+            text: format!("files = [{files}]"),
+            ..SystemFile::default()
+        };
+        let Found { code, data } = all_files(&program);
+        [code, data].map(|files| {
+            let files = files.iter().map(|path| relative(path, &program));
+            // The interpreter may be installed.
+            let files = files.filter(|path| path.is_relative());
+            let files: Vec<String> = files.map(|path| path.display().to_string()).collect();
+            files.join(" ")
+        })
+    }
+
+    #[test]
+    fn every_file_that_the_user_names_is_found() {
+        let directory = project();
+        let conf = "conf/1.toml conf/2.toml";
+        for (command, files, code, data) in [
+            ("chat,state.json,.env", "", "", "state.json"),
+            ("chat,--config=my settings", "", "", "my settings"),
+            ("chat,--config=conf/{id}.toml,conf", "", "", conf),
+            ("shell,-c,cd lib && x <  notes.txt", "", "", "lib/notes.txt"),
+            (
+                "chat",
+                "'lib', 'plot.py'",
+                "lib/a.jar plot.py",
+                "lib/notes.txt",
+            ),
+            (
+                "chat",
+                "'conf'",
+                "",
+                &format!("{conf} conf/deep/environment.json"),
+            ),
+            (
+                "chat",
+                "'store'",
+                "store/__init__.py store/log.py store/unused.py",
+                "",
+            ),
+            ("chat", "'.', './', 'results', '.env'", "", ""),
+        ] {
+            let found = search(directory.path(), command, files);
+            assert_eq!(found, [code, data], "{command} {files}");
+        }
+    }
+
+    #[test]
+    fn the_code_of_a_command_is_found_and_nothing_else() {
+        let directory = project();
         let python = "node.py raft.py store/__init__.py store/log.py timers.py";
         let compiled = "Main.class classes/raft/Log.class lib/a.jar";
         for (command, expected) in [
@@ -404,17 +519,8 @@ mod tests {
                 "web/main.mjs web/raft-log.js",
             ),
         ] {
-            let program = SystemFile {
-                directory: directory.path().to_owned(),
-                command: command.split(',').map(str::to_owned).collect(),
-                ..SystemFile::default()
-            };
-            let files = all_files(&program).into_iter();
-            let files = files.map(|path| relative(&path, &program));
-            // The interpreter may be installed.
-            let files = files.filter(|path| path.is_relative());
-            let files: Vec<String> = files.map(|path| path.display().to_string()).collect();
-            assert_eq!(files.join(" "), expected, "{command}");
+            let found = search(directory.path(), command, "");
+            assert_eq!(found, [expected, ""], "{command}");
         }
     }
 }

@@ -16,6 +16,7 @@ use telegraft_testbed::LocalError;
 use crate::check::interface::InterfaceError;
 use crate::faults::FaultError;
 use crate::hosts::HostError;
+use crate::jobs::program_files::ProgramChanged;
 
 /// Why a run failed.
 #[derive(Debug, thiserror::Error)]
@@ -101,6 +102,9 @@ pub enum RunError {
     /// The load could not be recorded.
     #[error(transparent)]
     Record(#[from] RecordError),
+    /// The run may have measured another build of a user's program than the earlier ones.
+    #[error(transparent)]
+    ProgramChanged(#[from] ProgramChanged),
     /// A result file could not be written.
     #[error(transparent)]
     Results(#[from] ResultsError),

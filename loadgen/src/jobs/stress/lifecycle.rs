@@ -20,6 +20,7 @@ use super::summary::KeptDirectories;
 use super::verdict::{self, RunFacts};
 use super::{Job, StressError, StressResult, files, rows, summary};
 use crate::jobs::delegation::{Work, WorkKind};
+use crate::jobs::program_files::Step;
 use crate::jobs::{JobContext, JobError};
 use crate::launch::pauses::Pauses;
 
@@ -128,11 +129,20 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
     let journal = journal
         .map(Arc::new)
         .map_err(ResultsError::io("write", &history))?;
+    let system = plan.job.system;
+    let _ = context.check_build(system, Step::BeforeStart).await;
     let starting = context
         .machines
         .start(files::spec(&plan), None, &context.data_dir);
     let started = stop.unless_stopped(starting).await;
-    let mut cluster = started.ok_or(StressError::Interrupted)??;
+    let started = started.ok_or(StressError::Interrupted)?;
+    if let Err(change) = context.check_build(system, Step::AfterStart).await {
+        drop(started);
+        let _ = fs::remove_dir_all(&context.data_dir);
+        let _ = fs::remove_file(&history);
+        return Err(JobError::from(change.before(&run_id)).into());
+    }
+    let mut cluster = started?;
     let pauses =
         Pauses::watch().map_err(|error| JobError::in_run(&run_id)(LoadError::Thread(error)))?;
     let running = ActiveRun {
@@ -212,5 +222,8 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
         summary,
         verdict,
         lost_host: None,
+        changed_program: output
+            .change
+            .map(|change| change.during(&run_id).to_string()),
     })
 }

@@ -18,7 +18,7 @@ use telegraft_history::Verdict;
 use telegraft_types::LinkCounts;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::client::{Probe, StressClient};
 use super::journal::Journal;
@@ -34,7 +34,8 @@ use super::world::{Accounts, Room, StressWorld, set_up};
 use super::{RunFailure, StressError, files, reread, verdict};
 use crate::check::Reason;
 use crate::faults::Injector;
-use crate::jobs::JobContext;
+use crate::jobs::program_files::{Change, Step};
+use crate::jobs::{JobContext, JobError};
 use crate::launch::Launcher;
 
 /// The longest time after its planned end for which a load is measured.
@@ -47,6 +48,8 @@ const CLIENT_DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
 const LISTENER_DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 /// How often the run looks for a crashed replica after the load.
 const CRASH_POLL: Duration = Duration::from_secs(1);
+/// How often the run looks for a change of a user's program.
+const BUILD_POLL: Duration = Duration::from_secs(1);
 /// The number of clients for each listener.
 const CLIENTS_PER_LISTENER: usize = 4;
 
@@ -55,6 +58,8 @@ pub(super) struct StressOutput {
     pub(super) nemesis: NemesisState,
     /// Whether the run was interrupted before the check of its history.
     pub(super) is_interrupted: bool,
+    /// The change of a user's program that has interrupted the run.
+    pub(super) change: Option<Change>,
     /// The faults and their ends, in order.
     pub(super) events: Vec<EventRow>,
     pub(super) observed: Observed,
@@ -140,7 +145,7 @@ impl ActiveRun<'_> {
         &self,
         cluster: &mut dyn Launcher,
     ) -> Result<(StressOutput, Verdict), StressError> {
-        let output = self.load(cluster).await?;
+        let output = self.load_one_build(cluster).await?;
         let path = &files::history(self.plan, &self.context.results);
         let finished = self.journal.finish();
         finished.map_err(ResultsError::io("write", path))?;
@@ -155,6 +160,45 @@ impl ActiveRun<'_> {
             checked.unwrap_or_else(|| Err(StressError::Unchecked(path.clone())))?
         };
         Ok((output, history_verdict))
+    }
+
+    /// Interrupts the load if a user's program changes, because a replica that starts again would
+    /// run the new build.
+    async fn load_one_build(
+        &self,
+        cluster: &mut dyn Launcher,
+    ) -> Result<StressOutput, StressError> {
+        let stop = &self.context.stop;
+        let check = |step| self.context.check_build(self.plan.job.system, step);
+        let changed = async {
+            // Each half counts as a load, so that the program's output can change in both.
+            let mut half_time = Some(Instant::now() + self.plan.job.duration / 2);
+            loop {
+                sleep(BUILD_POLL).await;
+                let step = match half_time.take_if(|at| *at <= Instant::now()) {
+                    Some(_) => Step::AfterLoad,
+                    None => Step::Verify,
+                };
+                if check(step).await.is_err() {
+                    break;
+                }
+            }
+        };
+        let loaded = stop.on(changed, Box::pin(self.load(cluster))).await;
+        if !stop.is_stopped() {
+            let _ = check(Step::AfterLoad).await;
+        }
+        let Err(change) = check(Step::Verify).await else {
+            return loaded;
+        };
+        let Ok(mut output) = loaded else {
+            return Err(JobError::from(change.during(&files::run_id(self.plan))).into());
+        };
+        let reason = format!("{change} changed during the run");
+        output.recovery.failures.push(reason.into());
+        output.is_interrupted = true;
+        output.change = Some(change);
+        Ok(output)
     }
 
     /// Loads the cluster while the nemesis carries out the schedule. Then waits until the replicas
@@ -422,6 +466,7 @@ impl ActiveRun<'_> {
         });
         StressOutput {
             is_interrupted: self.context.stop.is_stopped(),
+            change: None,
             links,
             cuts_counted: cluster.counts_cuts(),
             nemesis: nemesis.state,

@@ -67,6 +67,7 @@ pub use crate::faults::schedule::TooShort;
 use crate::hosts::overview::{PlannedCluster, warn_of_timeouts};
 use crate::hosts::programs::Upload;
 use crate::jobs::machines::ClusterNeeds;
+use crate::jobs::program_files::Builds;
 use crate::jobs::{JobContext, JobError, Machines, system_files};
 
 /// The options of a stress run.
@@ -145,6 +146,8 @@ pub struct StressResult {
     pub summary: String,
     /// Names the host whose loss has interrupted the run: exit code 1.
     pub lost_host: Option<String>,
+    /// Names the file of a user's program whose change has interrupted the run: exit code 1.
+    pub changed_program: Option<String>,
 }
 
 impl StressResult {
@@ -166,11 +169,21 @@ pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressRes
     let stop = Stop::default();
     let job = &plan.job;
     let hosts = job.hosts.as_ref();
+    let builds = Builds::default();
     let checking = async {
         let needs_proxies = !job.namespaces && plan.kinds.iter().any(|kind| kind.is_of_links());
         let system = job.system;
         let links = PeerLinks::proxied_if(needs_proxies, plan.links());
-        system_files::check(system, job.replicas, links, &job.binary, &stop, job.quiet).await?;
+        system_files::check(
+            system,
+            job.replicas,
+            links,
+            &job.binary,
+            &builds,
+            &stop,
+            job.quiet,
+        )
+        .await?;
         let needs = ClusterNeeds {
             replicas: job.replicas,
             tls: plan.has_tls(),
@@ -184,14 +197,15 @@ pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressRes
         settings: &job.extra_settings,
     };
     warn_of_timeouts(machines.testbed(), &[cluster]);
-    let context = JobContext::create(
+    let mut context = JobContext::create(
         machines,
         job.out.as_deref(),
         "stress",
         stop.clone(),
         job.quiet,
     )?;
-    system_files::record(&[job.system], &context.results)?;
+    system_files::record(&[job.system], &builds, &context.results)?;
+    context.builds = builds;
     let config = config::text(&plan, &context.nonce);
     context.results.write_suite(&config)?;
     let history = files::history(&plan, &context.results);

@@ -33,7 +33,8 @@ use tries::SituationRunner;
 
 use super::{Job, StressError};
 use crate::check::interface::PeerLinks;
-use crate::jobs::{DATA, new_nonce, result_dir, system_files};
+use crate::jobs::program_files::{Builds, Step};
+use crate::jobs::{DATA, JobError, new_nonce, result_dir, system_files};
 
 /// The name that stands for all situations.
 pub(in crate::jobs) const ALL_SITUATIONS_NAME: &str = "all";
@@ -58,6 +59,7 @@ pub struct Request {
     job: Job,
     /// Whether the job's directory has an earlier run, whose finished situations are not repeated.
     resumes: bool,
+    builds: Builds,
 }
 
 impl Request {
@@ -73,12 +75,20 @@ impl Request {
             scripts: ALL.iter().filter(is_named).collect(),
             job,
             resumes: false,
+            builds: Builds::default(),
         }
     }
 
-    /// Resumes the run in `directory`, skipping the named situations that it has finished.
-    pub(in crate::jobs) fn resuming(names: &[String], directory: PathBuf, job: Job) -> Request {
+    /// Resumes the run in `directory`, skipping the named situations that it has finished. The
+    /// program must have the build of the suite's runs.
+    pub(in crate::jobs) fn resuming(
+        names: &[String],
+        directory: PathBuf,
+        job: Job,
+        builds: Builds,
+    ) -> Request {
         let mut request = Request::new(names, job);
+        request.builds = builds;
         request.resumes = directory.exists();
         request.job.out = Some(directory);
         request
@@ -97,6 +107,15 @@ impl Request {
 
     fn default_replicas(&self) -> usize {
         self.job.replicas.min(DEFAULT_REPLICAS)
+    }
+
+    /// Checks that the replicas of a situation have run one build, also those that were restarted.
+    async fn check_build_after_load(&self, name: &str) -> Result<(), JobError> {
+        for step in [Step::AfterLoad, Step::Verify] {
+            let checked = self.builds.step(self.job.system, step).await;
+            checked.map_err(|change| change.during(name))?;
+        }
+        Ok(())
     }
 
     /// Returns the command that runs some situations again.
@@ -135,10 +154,21 @@ pub fn run<'a>(
                 return Ok(Report::new(request, &finished, interrupted, path));
             }
         }
+        let builds = &request.builds;
+        let verified = builds.step(system, Step::Verify).await;
+        verified.map_err(|change| JobError::from(change.before("the situations")))?;
         let replicas = request.default_replicas();
         let needs_proxies = request.scripts.iter().any(|script| script.needs_proxies());
         let links = PeerLinks::proxied_if(needs_proxies, LINKS);
-        let checking = system_files::check(system, replicas, links, &job.binary, &stop, job.quiet);
+        let checking = system_files::check(
+            system,
+            replicas,
+            links,
+            &job.binary,
+            builds,
+            &stop,
+            job.quiet,
+        );
         stop.on(&mut interrupt, checking).await?;
         if stop.is_stopped() {
             return Err(StressError::Interrupted);
@@ -147,7 +177,7 @@ pub fn run<'a>(
             Some(results) => results,
             None => result_dir(job.out.as_deref(), "situations")?,
         };
-        system_files::record(&[system], &results)?;
+        system_files::record(&[system], builds, &results)?;
         let history_dir = results.path().join(HISTORY);
         let data_dir = results.path().join(DATA);
         for path in [&history_dir, &data_dir] {
@@ -162,8 +192,16 @@ pub fn run<'a>(
                 let partial_report = Report::new(request, &finished, interrupted, results.path());
                 results.write_json(report::FILE, &partial_report)?;
                 let result = runner.run_script(script).await?;
-                show(&result.line());
-                finished.push(result);
+                let checked = match result.tries {
+                    0 => Ok(()),
+                    _ => request.check_build_after_load(script.name).await,
+                };
+                // ⚠ A violation is never discarded.
+                if checked.is_ok() || result.outcome == Outcome::Violated {
+                    show(&result.line());
+                    finished.push(result);
+                }
+                checked?;
             }
             Ok::<(), StressError>(())
         };
@@ -172,15 +210,19 @@ pub fn run<'a>(
             run_result = running => Some(run_result),
             () = interrupt => None,
         };
-        let report = Report::new(request, &finished, run_result.is_none(), results.path());
+        let mut report = Report::new(request, &finished, run_result.is_none(), results.path());
+        let outcome = match run_result {
+            Some(Err(StressError::Job(JobError::ProgramChanged(reason)))) => {
+                report.stop_for_changed_program(reason);
+                Ok(())
+            }
+            other => other.unwrap_or(Ok(())),
+        };
         // Remove these directories if they are empty.
         for directory in [data_dir, results.path().join("latency")] {
             let _ = fs::remove_dir(directory);
         }
         results.write_json(report::FILE, &report)?;
-        if let Some(Err(error)) = run_result {
-            return Err(error);
-        }
-        Ok(report)
+        outcome.map(|()| report)
     })
 }

@@ -12,6 +12,7 @@ use super::Request;
 use super::bugs::Bug;
 use super::harness::Step;
 use super::scripts::{self, Script};
+use crate::jobs::ProgramChanged;
 use crate::jobs::stress::summary::{field, verbatim_field};
 
 /// The file with the [`Report`].
@@ -39,7 +40,7 @@ const NOT_TESTED: &str = "a missing fsync, because the page cache survives a kil
 pub enum Outcome {
     /// The cluster violated a guarantee.
     Violated,
-    /// A signal ended the run.
+    /// A signal or a change of the program ended the run.
     Interrupted,
     /// A replica crashed, or the cluster did not recover.
     Failed,
@@ -227,6 +228,8 @@ pub struct Report {
     #[serde(rename = "again")]
     rerun_command: Option<String>,
     directory: String,
+    #[serde(skip)]
+    changed_program: Option<ProgramChanged>,
 }
 
 impl Report {
@@ -258,7 +261,20 @@ impl Report {
             situations: situations.to_vec(),
             rerun_command,
             directory: directory.display().to_string(),
+            changed_program: None,
         }
+    }
+
+    pub(super) fn stop_for_changed_program(&mut self, reason: ProgramChanged) {
+        self.interrupted = true;
+        // The new build needs all situations, and not only the remaining ones.
+        self.rerun_command = None;
+        self.changed_program = Some(reason);
+    }
+
+    /// Returns the change of the user's program that has interrupted the run: exit code 1.
+    pub fn changed_program(&self) -> Option<&ProgramChanged> {
+        self.changed_program.as_ref()
     }
 
     fn unsuccessful(&self) -> impl Iterator<Item = &SituationResult> {

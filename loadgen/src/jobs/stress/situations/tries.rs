@@ -20,10 +20,11 @@ use super::observed_status::Pace;
 use super::report::{Outcome, SituationResult};
 use super::scripts::Script;
 use super::{DEFAULT_REPLICAS, HISTORY, LINKS, Request};
-use crate::jobs::DATA;
+use crate::jobs::program_files::Step;
 use crate::jobs::stress::StressError;
 use crate::jobs::stress::journal::Journal;
 use crate::jobs::stress::sequence::Actions as _;
+use crate::jobs::{DATA, JobError};
 use crate::launch::Spec;
 
 /// The most attempts at a script. An attempt that loses a race takes only seconds.
@@ -31,6 +32,9 @@ const MAX_TRIES: u32 = 10;
 /// A script is abandoned after this many timeouts, or this many attempts that the program's design
 /// rules out.
 const MAX_FUTILE_TRIES: u32 = 2;
+
+/// What messages call [`SituationRunner::measure_pace`].
+const PACE_NAME: &str = "the timing of elections";
 
 /// Where one attempt stores its files.
 struct AttemptPaths {
@@ -70,6 +74,7 @@ impl<'a> SituationRunner<'a> {
 
     async fn start_harness(
         &self,
+        name: &str,
         replicas: usize,
         history: &Path,
         data: &Path,
@@ -88,7 +93,15 @@ impl<'a> SituationRunner<'a> {
             ..Spec::default()
         };
         let options = spec.options(&job.binary, None, data);
-        let cluster = LocalCluster::start(options).await?;
+        let builds = &self.request.builds;
+        let _ = builds.step(job.system, Step::BeforeStart).await;
+        let started = LocalCluster::start(options).await;
+        if let Err(change) = builds.step(job.system, Step::AfterStart).await {
+            drop(started);
+            let _ = fs::remove_dir_all(data);
+            return Err(JobError::from(change.before(name)).into());
+        }
+        let cluster = started?;
         let journal = Journal::create(history, None, Stop::default());
         let journal = Arc::new(journal.map_err(ResultsError::io("write", history))?);
         let urls: Vec<String> = cluster
@@ -109,7 +122,7 @@ impl<'a> SituationRunner<'a> {
         }
         let AttemptPaths { history, data } = self.attempt_paths("pace");
         let mut harness = self
-            .start_harness(DEFAULT_REPLICAS, &history, &data)
+            .start_harness(PACE_NAME, DEFAULT_REPLICAS, &history, &data)
             .await?;
         let mut election_times = Vec::new();
         for _ in 0..MAX_TRIES {
@@ -144,7 +157,7 @@ impl<'a> SituationRunner<'a> {
             let delay = self.pace.delay.as_millis();
             say!("an election takes about {time} ms, and slow links get a delay of {delay} ms");
         }
-        Ok(())
+        Ok(self.request.check_build_after_load(PACE_NAME).await?)
     }
 
     /// Tries a script until it has an outcome.
@@ -165,7 +178,10 @@ impl<'a> SituationRunner<'a> {
             result.tries += 1;
             let AttemptPaths { history, data } =
                 self.attempt_paths(&format!("{}-{}", script.name, result.tries));
-            let script_result = match self.start_harness(replicas, &history, &data).await {
+            let script_result = match self
+                .start_harness(script.name, replicas, &history, &data)
+                .await
+            {
                 Ok(mut harness) => {
                     harness.stall_timeout = if self.has_failed_by_stall {
                         self.pace.short_stall_timeout()
