@@ -37,7 +37,8 @@ impl fmt::Display for Change {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Change::Code(path) | Change::Data(path) => {
-                formatter.write_str(&printable(&path.to_string_lossy()))
+                let without_dots: PathBuf = path.components().collect();
+                formatter.write_str(&printable(&without_dots.to_string_lossy()))
             }
             Change::Unknown(system) => write!(formatter, "the program of {system}"),
         }
