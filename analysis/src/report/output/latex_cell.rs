@@ -34,7 +34,7 @@ pub(crate) fn latex(cell: &Cell) -> String {
         }
         Cell::BeyondTimeout => "$>$timeout".to_owned(),
         Cell::Phrase { .. } | Cell::Of(..) | Cell::System(..) => with_numbers(&cell.shown()),
-        Cell::Marked(cell) | Cell::Doubted(cell, _) => latex(cell),
+        Cell::Marked(cell, _) | Cell::Doubted(cell, _) => latex(cell),
         // A user's label such as `etcd 3.5` has no quantity.
         Cell::Text(_) | Cell::PartlyMarked { .. } | Cell::Unknown => {
             escape(&cell.unmarked().shown())
