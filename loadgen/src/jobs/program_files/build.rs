@@ -215,12 +215,15 @@ impl Build {
         if self.is_fixed {
             return;
         }
-        self.files.retain(|path, file| {
-            Stamp::read(path) == file.stamp
-                || HashedFile::read(path, file.role)
-                    .map(|current| *file = current)
-                    .is_some()
-        });
+        for (path, file) in std::mem::take(&mut self.files) {
+            let is_current = file.role != Role::Suspect && Stamp::read(&path) == file.stamp;
+            let current = if is_current {
+                Some(file)
+            } else {
+                HashedFile::read(&path, file.role)
+            };
+            self.files.extend(current.map(|file| (path, file)));
+        }
     }
 
     /// Adds the code of a cluster that has started. It leaves out what was written during the
