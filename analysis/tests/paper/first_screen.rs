@@ -3,10 +3,12 @@
 use std::fs;
 
 use telegraft_analysis::report::{Arguments, draft};
-use telegraft_test_support::set_cells;
+use telegraft_test_support::{ensure_column, set_cells};
 
-use super::experiments::{delays, sizes};
+use super::experiments::{delays, results, sizes};
 use super::outline::report;
+use super::revising::Project;
+use super::subject::program_results;
 use crate::fixtures::probes;
 use crate::{data, measured};
 
@@ -94,4 +96,27 @@ fn the_searches_of_one_command_are_not_said_to_span_directories() {
     let markdown = &draft.report().markdown;
     assert!(markdown.contains("from separate searches"), "{markdown}");
     assert!(!markdown.contains("across result directories"));
+}
+
+#[test]
+fn tls_is_named_if_it_keeps_telegraft_out_of_the_comparison() {
+    let project = Project::new();
+    let root = project.root();
+    let own = program_results(root, "own", "mine", &[(3, 465)]).join("runs.csv");
+    let built_in = results(root, "built-in", &[|_| {}]).join("runs.csv");
+    let set_tls = |runs: &_, tls| {
+        ensure_column(runs, "tls");
+        set_cells(runs, "tls", tls, |row, _| row > 1);
+    };
+    set_tls(&own, "off");
+    for (tls, is_named) in [("on", true), ("off", false)] {
+        set_tls(&built_in, tls);
+        let notes = project.generate("own built-in").1.left_out.concat();
+        assert_eq!(notes.contains("--insecure"), is_named, "{notes}");
+        let draft = report(root, "own built-in");
+        assert_eq!(
+            top(&draft.report().markdown).contains("--insecure"),
+            is_named
+        );
+    }
 }

@@ -32,7 +32,7 @@ type Named<'n, T> = (&'n str, T);
 
 /// Returns the summary of all experiments. Its verdict covers the `whole` results.
 pub(super) fn summary(whole: &Context<'_>, reports: &[OwnReport]) -> Summary {
-    let verdict = summary::verdict(whole);
+    let verdict = summary::verdict_of_experiments(whole);
     let sentences = |of: fn(&Summary) -> &Vec<String>, text: fn(&str) -> Text| {
         let all = reports.iter().flat_map(|report| {
             let own = of(&report.summary).iter();

@@ -20,6 +20,7 @@ use crate::report::context::{Context, Design};
 use crate::report::outline::names::{Name, directory_name, macro_prefix};
 use crate::report::outline::{Entry, Outline, PartReport};
 use crate::report::sections::left_out::Hidden;
+use crate::report::sections::results::systems;
 use crate::report::sections::summary;
 
 /// Lists directories as the user gave them. The searches of one `find-max` count as one.
@@ -77,7 +78,8 @@ pub(super) fn unused(outline: &Outline) -> Vec<String> {
     distinct(entries.flat_map(|entry| entry.data.unused.clone()))
 }
 
-/// Names the main system of several. Gives the verdict on all, if it is worse than that on the main one.
+/// Names the main system of several, and what keeps them from being compared. Gives the verdict on
+/// all, if it is worse than that on the main one.
 pub(super) fn on_other_systems(results: &Results<'_>) -> Vec<String> {
     if results.all_systems.data.of_others().next().is_none() {
         return Vec::new();
@@ -99,6 +101,7 @@ pub(super) fn on_other_systems(results: &Results<'_>) -> Vec<String> {
     let is_worse = overall.consistent == Some(false) && text != main_verdict;
     present([
         Some(main_system),
+        systems::tls_note(results.all_systems.data),
         is_worse.then(|| format!("The verdict on all systems: {text}")),
     ])
 }
