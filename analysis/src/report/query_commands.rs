@@ -155,7 +155,7 @@ fn render(table: &Table, layout: &TableLayout, max_width: usize) -> String {
         }
         TableFormat::Csv => table.csv(),
         TableFormat::Markdown => table.for_readers().markdown_with_conditions(),
-        TableFormat::Latex => table.for_readers().latex_as_arranged(),
+        TableFormat::Latex => table.for_readers().latex(),
         TableFormat::Json => {
             serde_json::to_string(&table.json()).expect("a table is valid JSON") + "\n"
         }

@@ -288,3 +288,21 @@ fn equal_experiments_have_different_headings_with_their_names_as_plain_text() {
         assert!(headings.iter().any(|heading| heading.ends_with(name)));
     }
 }
+
+#[test]
+#[ignore = "slow: CI runs it"]
+fn the_tables_of_the_included_results_fit_one_and_two_columns() {
+    if !has_program("pdflatex") {
+        return;
+    }
+    let reports = tempfile::tempdir().unwrap();
+    let script = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/check-latex");
+    // One call for each, because the script limits the time of a document.
+    for name in crate::committed_names() {
+        let out = reports.path().join(name);
+        telegraft_analysis::report::write_all(&[crate::committed(name)], &out).unwrap();
+        let output = Command::new(&script).arg(out).output().unwrap();
+        let complaints = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{complaints}");
+    }
+}

@@ -2,6 +2,7 @@
 
 mod labels;
 mod layout;
+mod metric_rows;
 mod metrics;
 mod single_runs;
 mod terminal;

@@ -7,8 +7,19 @@ impl Table {
     /// Returns the table without per-operation rows, intervals on fixed rates, and file-only
     /// columns.
     pub(crate) fn brief(&self) -> Table {
-        let mut table = self.clone();
+        let mut table = self.without_fixed_rate_intervals();
         table.preferred_rows.clear();
+        table.keep_total_rows();
+        table.for_readers().without_columns(|column, cells| {
+            let has_only_totals =
+                column.key == "op" && cells.iter().all(|cell| **cell == Cell::text(ALL));
+            column.file_only || has_only_totals
+        })
+    }
+
+    /// Returns the table with a dash for each interval of a throughput that the offered rate fixes.
+    pub(crate) fn without_fixed_rate_intervals(&self) -> Table {
+        let mut table = self.clone();
         for at in std::mem::take(&mut table.fixed_rate_rows) {
             let cells = self.columns.iter().zip(&mut table.rows[at]);
             for (column, cell) in cells {
@@ -17,12 +28,7 @@ impl Table {
                 }
             }
         }
-        table.keep_total_rows();
-        table.for_readers().without_columns(|column, cells| {
-            let has_only_totals =
-                column.key == "op" && cells.iter().all(|cell| **cell == Cell::text(ALL));
-            column.file_only || has_only_totals
-        })
+        table
     }
 
     /// Removes the per-operation rows of each configuration that has a total row.

@@ -22,7 +22,8 @@ pub(crate) use notes::{MIN_STEAL, Note, NoteKind, OutputKind, RowFacts, Shown, s
 pub(crate) use rounding::Rounded;
 pub(crate) use short_notes::ShortNotes;
 pub(crate) use table::{
-    BEYOND_TIMEOUT, Cell, Column, ColumnKind, FEW_SAMPLES, MARK, Table, UNKNOWN, are_unknown,
+    BEYOND_TIMEOUT, Cell, Column, ColumnGroup, ColumnKind, FEW_SAMPLES, MARK, Table, UNKNOWN,
+    are_unknown,
 };
 pub(crate) use text::{ShortNote, Span, Text};
 pub(crate) use titles::{

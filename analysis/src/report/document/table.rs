@@ -49,6 +49,8 @@ pub(crate) struct Table {
     /// The indexes of the rows with a fixed offered rate, whose interval says nothing about the
     /// system.
     pub(crate) fixed_rate_rows: Vec<usize>,
+    /// Whether the user has put the metrics into the rows.
+    pub(crate) has_metric_rows: bool,
     /// The commands that show the same values, one on each line. Only pages print them.
     pub(crate) command: String,
     /// The comments of its LaTeX file that list its keys for `\TelegraftValue`.
@@ -64,6 +66,10 @@ pub(crate) struct Column {
     /// The unit of the numbers; empty if they have none.
     pub(crate) unit: &'static str,
     pub(crate) kind: ColumnKind,
+    /// The heading that it can share with its neighbours.
+    pub(crate) group: Option<ColumnGroup>,
+    /// Whether the header has a setting's number, as in `1,024 clients`. A name has none.
+    pub(crate) has_numeric_header: bool,
     pub(crate) role: Role,
     /// The metric whose notes the values get. A confidence interval has that of its value.
     pub(crate) metric: Option<Metric>,
@@ -80,6 +86,26 @@ pub(crate) struct Column {
     /// Pairs of a row id and the label that readers see instead. ⚠ The leading text cells identify
     /// a row in CSV, JSON and write-ups, so reword a row here and not in its cells.
     pub(crate) labels: Vec<(String, String)>,
+}
+
+/// A heading that spans neighbouring columns in LaTeX, such as `latency` above `p50` and `p99`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ColumnGroup {
+    pub(crate) heading: Cow<'static, str>,
+    /// The column's own name below the heading.
+    pub(crate) member: Cow<'static, str>,
+}
+
+impl ColumnGroup {
+    /// The heading of response times.
+    pub(crate) const LATENCY: &str = "latency";
+
+    pub(crate) fn new(heading: &str, member: &str) -> Self {
+        ColumnGroup {
+            heading: heading.to_owned().into(),
+            member: member.to_owned().into(),
+        }
+    }
 }
 
 /// The kind of values in a column. Any cell may also be unknown.
@@ -147,8 +173,12 @@ pub(crate) const FEW_SAMPLES: &str =
     "⚠ Too few samples: this is just the maximum (p99 needs 100, p99.9 1,000).";
 
 impl Column {
-    pub(crate) const P50: Column = Column::number("p50_ms", "p50", "ms").of(Metric::P50);
-    pub(crate) const P99: Column = Column::number("p99_ms", "p99", "ms").of(Metric::P99);
+    pub(crate) const P50: Column = Column::number("p50_ms", "p50", "ms")
+        .of(Metric::P50)
+        .in_group(ColumnGroup::LATENCY, "p50");
+    pub(crate) const P99: Column = Column::number("p99_ms", "p99", "ms")
+        .of(Metric::P99)
+        .in_group(ColumnGroup::LATENCY, "p99");
 
     const fn new(
         key: &'static str,
@@ -161,6 +191,8 @@ impl Column {
             header: Cow::Borrowed(header),
             unit,
             kind,
+            group: None,
+            has_numeric_header: false,
             role: Role::ByPosition,
             metric: None,
             page_only: false,
@@ -237,8 +269,26 @@ impl Column {
     /// it is empty or ends with a space.
     pub(crate) fn percentile(prefix: &str, percentile: Percentile) -> Self {
         let key = format!("{}{}_ms", prefix.replace(' ', "_"), percentile.key());
-        Column::owned_number(key, prefix.to_owned() + &percentile.name(), "ms")
-            .of(Metric::Response(percentile))
+        let name = percentile.name();
+        let group = match prefix.trim_end() {
+            "" => ColumnGroup::new(ColumnGroup::LATENCY, &name),
+            kind => ColumnGroup::new(&name, kind),
+        };
+        Column {
+            group: Some(group),
+            ..Column::owned_number(key, prefix.to_owned() + &name, "ms")
+                .of(Metric::Response(percentile))
+        }
+    }
+
+    pub(crate) const fn in_group(mut self, heading: &'static str, member: &'static str) -> Self {
+        let group = ColumnGroup {
+            heading: Cow::Borrowed(heading),
+            member: Cow::Borrowed(member),
+        };
+        // A constant function cannot drop the earlier value.
+        std::mem::forget(self.group.replace(group));
+        self
     }
 
     pub(crate) const fn of(mut self, metric: Metric) -> Self {

@@ -186,6 +186,8 @@ pub(crate) struct MetricInfo {
     /// The name in CSV and JSON, with the unit.
     pub(crate) key: String,
     pub(crate) header: String,
+    /// The heading that it shares with similar metrics, above its `name`.
+    pub(crate) group: Option<&'static str>,
     pub(crate) unit: &'static str,
     /// Whether a table shows this metric unless the user chooses metrics.
     pub(crate) is_default: bool,

@@ -8,12 +8,14 @@
 //! | `reference.rs` | the ratios of `--relative-to` |
 //! | `notes.rs` | what readers must know about a selection |
 //! | `table.rs`, `plot/` | the layouts |
+//! | `metric_rows.rs` | a table with its metrics in the rows |
 //! | `saved.rs` | the mark by which a report leaves a user's saved table alone |
 //! | `renames.rs` | a user's own names for the values and headings of a table |
 //! | `view.rs`, `command.rs` | the same for a report, with the command that shows the same values |
 
 pub(crate) mod command;
 pub(crate) mod dataset;
+mod metric_rows;
 mod notes;
 pub(super) mod plot;
 mod reference;

@@ -401,7 +401,13 @@ impl Renames {
     pub(super) fn rename_columns(&self, columns: &mut [Column]) {
         for column in columns.iter_mut().filter(|column| !column.is_setting) {
             if let Some(renamed) = self.find(&Target::Heading(column.header.to_string())) {
-                column.header = renamed.new.clone().into();
+                let old = std::mem::replace(&mut column.header, renamed.new.clone().into());
+                // A new name for the whole heading leaves nothing to share.
+                column.group.take_if(|group| group.member != old);
+                if let Some(group) = &mut column.group {
+                    group.member = column.header.clone();
+                }
+                column.has_numeric_header = false;
                 if !renamed.keeps_unit {
                     column.unit = "";
                 }

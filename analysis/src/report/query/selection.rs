@@ -558,5 +558,6 @@ fn is_title(setting: Setting, name: &str) -> bool {
 fn name_after_elections(metric: &mut MetricInfo) {
     if metric.kind == MetricKind::Latency {
         metric.header = format!("{} election time", metric.name);
+        metric.group = Some("election time");
     }
 }

@@ -5,14 +5,15 @@ use super::dataset::{
 };
 use super::renames::{Rename, Renames};
 use super::selection::Selection;
-use super::{QueryError, notes};
+use super::{QueryError, metric_rows, notes};
 use crate::groups::distortion::Distortion;
 use crate::lists::distinct;
 use crate::number::Number;
 use crate::prose::{capitalized, join_non_empty, listed, text_if};
 use crate::report::document::text::one_line;
 use crate::report::document::{
-    Cell, Column, ColumnKind, OutputKind, ShortNote, Table, Text, are_unknown, doubts, key_with,
+    Cell, Column, ColumnGroup, ColumnKind, OutputKind, ShortNote, Table, Text, are_unknown, doubts,
+    key_with,
 };
 use crate::report::wording::captions::UNPAIRED;
 use crate::report::wording::{cells, machine};
@@ -20,7 +21,7 @@ use crate::report::wording::{cells, machine};
 /// The options of `telegraft table`.
 #[derive(Clone, Debug, Default)]
 pub struct TableLayout {
-    /// The settings that name the rows.
+    /// The settings that name the rows. `metric` gives each metric a row.
     pub rows: Vec<String>,
     /// The settings whose values get their own columns.
     pub cols: Vec<String>,
@@ -74,6 +75,8 @@ pub(super) struct Arrangement<'a> {
     pub(super) columns: Vec<&'a Dimension>,
     /// The dimensions that follow from the `columns`. A note has their values.
     pub(super) implied: Vec<&'a Dimension>,
+    /// The number of `rows` before the metric, if the metrics are rows too.
+    metric_position: Option<usize>,
 }
 
 impl<'a> Arrangement<'a> {
@@ -82,6 +85,9 @@ impl<'a> Arrangement<'a> {
         selection: &mut Selection<'a>,
         layout: &TableLayout,
     ) -> Result<Self, QueryError> {
+        let metric_position = layout.metric_position(selection);
+        let metric_position = metric_position.filter(|_| !layout.format.is_machine_readable());
+        let layout = &layout.with_metric_columns(selection);
         let metrics = selection.choose_metrics(&layout.metrics)?;
         let chosen = selection.choose_dimensions(&[&layout.rows[..], &layout.cols].concat())?;
         let (rows, columns) = chosen.split_at(layout.rows.len());
@@ -93,10 +99,17 @@ impl<'a> Arrangement<'a> {
         let (implied, others): (Vec<_>, Vec<_>) = varying
             .into_iter()
             .partition(|dimension| dimension.follows_from(columns, &selection.rows));
+        // With the metrics in the rows, readers compare the other settings side by side.
+        let (rows, columns) = if metric_position.is_some() && columns.is_empty() {
+            (rows.to_vec(), others)
+        } else {
+            ([rows, &others].concat(), columns.to_vec())
+        };
         Ok(Arrangement {
             metrics,
-            rows: [rows, &others].concat(),
-            columns: columns.to_vec(),
+            rows,
+            columns,
+            metric_position,
             implied,
             chosen,
         })
@@ -163,6 +176,7 @@ pub(super) fn build(
         rows: row_dimensions,
         columns: column_dimensions,
         implied,
+        metric_position,
     } = Arrangement::new(selection, layout)?;
     let column_dimensions = &column_dimensions[..];
     let shown = [&row_dimensions, column_dimensions].concat();
@@ -252,22 +266,73 @@ pub(super) fn build(
                 format!("{}_{}_", dimension.key, dimension.spelled(column_rows[0]))
             });
             let key = values.collect::<String>() + &metric.key;
-            let header = join_non_empty(
-                [
-                    label(column_rows[0], column_dimensions),
-                    selection.renames.metric_header(metric).to_owned(),
-                ],
-                " ",
-            );
+            let mut column = match metric_position {
+                None => metric_column(metric, column_rows[0], column_dimensions, selection),
+                Some(_) => settings_column(column_rows[0], column_dimensions, selection),
+            };
+            column.key = one_line(&key).into();
             builder.add_metric(
                 metric,
-                &key,
-                &header,
+                column,
                 &lines.iter().map(row_in_column).collect::<Vec<_>>(),
             );
         }
     }
+    if let Some(position) = metric_position {
+        metric_rows::fold(&mut builder.table, position, &metrics, selection);
+    }
     Ok(builder.finish())
+}
+
+/// Returns a column, without a key, for a metric at a row's values of the `dimensions`.
+fn metric_column(
+    metric: &MetricInfo,
+    row: Row,
+    dimensions: &[&Dimension],
+    selection: &Selection<'_>,
+) -> Column {
+    let name = one_line(selection.renames.metric_header(metric));
+    let label = one_line(&label(row, dimensions));
+    let is_one_column = label.is_empty() && selection.references.is_none();
+    let group = match metric.group {
+        Some(heading) if is_one_column && name == metric.header => {
+            ColumnGroup::new(heading, &metric.name)
+        }
+        _ => ColumnGroup::new(&name, &label),
+    };
+    let header = join_non_empty([label, name], " ");
+    Column {
+        group: Some(group),
+        has_numeric_header: are_numbers(row, dimensions),
+        ..Column::owned_number(String::new(), header, selection.renames.metric_unit(metric))
+    }
+}
+
+/// Like [`metric_column`], for a table whose rows name the metrics.
+fn settings_column(row: Row, dimensions: &[&Dimension], selection: &Selection<'_>) -> Column {
+    let header = match one_line(&label(row, dimensions)) {
+        label if label.is_empty() => "value".to_owned(),
+        label => label,
+    };
+    let group = match dimensions {
+        [only] => only.shown(row).map(|value| {
+            let setting = selection.renames.setting_header(only);
+            ColumnGroup::new(&one_line(&setting), &one_line(&value))
+        }),
+        _ => None,
+    };
+    Column {
+        group,
+        has_numeric_header: are_numbers(row, dimensions),
+        ..Column::owned_number(String::new(), header, "")
+    }
+}
+
+/// Whether the values of a row are settings of `bench`, of which one is a number. A user's label
+/// stays as it was typed.
+fn are_numbers(row: Row, dimensions: &[&Dimension]) -> bool {
+    let is_as_stored = |one: &&Dimension| one.setting.is_some() && one.own_label(row).is_none();
+    dimensions.iter().all(is_as_stored) && dimensions.iter().any(|one| one.number(row).is_some())
 }
 
 /// For example `Throughput and p99 latency by replicas`.
@@ -383,14 +448,13 @@ impl Builder<'_> {
     }
 
     /// Adds the values of `rows`, one for each line, and their ratios.
-    fn add_metric(&mut self, metric: &MetricInfo, key: &str, header: &str, rows: &[Option<Row>]) {
-        let selection = self.selection;
-        let unit = selection.renames.metric_unit(metric);
-        let column = Column::owned_number(one_line(key), one_line(header), unit);
+    fn add_metric(&mut self, metric: &MetricInfo, column: Column, rows: &[Option<Row>]) {
         self.add_readings(column.clone(), metric, rows, Quantity::Value);
-        if selection.references.is_some() {
-            let column = Column::owned_number(format!("{}_ratio", column.key), "ratio", "");
-            self.add_readings(column, metric, rows, Quantity::Ratio);
+        if self.selection.references.is_some() {
+            let mut ratio = Column::owned_number(format!("{}_ratio", column.key), "ratio", "");
+            ratio.group =
+                (column.group).map(|group| ColumnGroup::new(&group.heading, &ratio.header));
+            self.add_readings(ratio, metric, rows, Quantity::Ratio);
         }
     }
 

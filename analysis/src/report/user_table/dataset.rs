@@ -195,6 +195,7 @@ fn metric_info(name: &str, stem: &str, units: Units, kind: MetricKind) -> Metric
         is_default: false,
         kind,
         run_metric: None,
+        group: None,
     }
 }
 

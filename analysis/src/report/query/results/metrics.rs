@@ -15,6 +15,7 @@ use crate::input::data::Source;
 use crate::input::op::{ALL, Op};
 use crate::input::run::PER_MILLE;
 use crate::lists::present;
+use crate::report::document::ColumnGroup;
 use crate::report::query::dataset::{
     Flag, MetricInfo, MetricKind, Reading, same_name, without_interval,
 };
@@ -51,6 +52,7 @@ impl Results<'_> {
             name: MAX_RATE.to_owned(),
             key: "max_rate_per_s".to_owned(),
             header: "highest rate".to_owned(),
+            group: None,
             unit: "ops/s",
             is_default: true,
             kind: MetricKind::Other,
@@ -81,15 +83,18 @@ impl Results<'_> {
     fn describe(&self, metric: Metric) -> MetricInfo {
         let is_main = [Metric::AchievedPerS, Metric::P50, Metric::P99].contains(&metric);
         let has_only_searches = self.context.data.sources.iter().all(Source::is_search);
+        let is_latency = matches!(metric, Metric::Mean | Metric::Response(_));
         MetricInfo {
             name: metric.name(),
             key: metric.key(),
             header: metric.header(),
+            group: is_latency.then_some(ColumnGroup::LATENCY),
             unit: metric.unit(),
             is_default: self.split.by_role || is_main && !has_only_searches,
-            kind: match metric {
-                Metric::Mean | Metric::Response(_) => MetricKind::Latency,
-                _ => MetricKind::Other,
+            kind: if is_latency {
+                MetricKind::Latency
+            } else {
+                MetricKind::Other
             },
             run_metric: Some(metric),
         }

@@ -135,11 +135,11 @@ const COLUMNS: [Column; 9] = [
     Column::text("system", "system"),
     Column::text("audited", "audits ok").with_role(Role::Outcome),
     Column::number("leader_changes", "leader changes", ""),
-    Column::number("lag_p50_entries", "lag p50", "entries"),
-    Column::number("lag_max_entries", "lag max", "entries"),
-    Column::number("stale_p50_entries", "stale p50", "entries"),
-    Column::number("stale_max_entries", "stale max", "entries"),
-    Column::number("stale_max_ms", "stale max", "ms"),
+    Column::number("lag_p50_entries", "lag p50", "entries").in_group("lag", "p50"),
+    Column::number("lag_max_entries", "lag max", "entries").in_group("lag", "max"),
+    Column::number("stale_p50_entries", "stale p50", "entries").in_group("stale", "p50"),
+    Column::number("stale_max_entries", "stale max", "entries").in_group("stale", "max"),
+    Column::number("stale_max_ms", "stale max", "ms").in_group("stale", "max"),
 ];
 
 fn sampled_groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {

@@ -140,8 +140,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let percentiles = &context.data.percentiles | &BTreeSet::from([P50, P99, 1000].map(Into::into));
     let percentiles: Vec<_> = percentiles.into_iter().collect();
     let percentile_columns = percentiles.iter().map(|percentile| Column {
-        header: Column::percentile("", *percentile).header,
-        ..Column::percentile("seen ", *percentile)
+        key: Column::percentile("seen ", *percentile).key,
+        ..Column::percentile("", *percentile)
     });
     let mut columns = COLUMNS.to_vec();
     columns.splice(2..2, percentile_columns);

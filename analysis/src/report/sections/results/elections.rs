@@ -36,12 +36,23 @@ const TRIALS_CAPTION: &str = " Each trial has its own cluster.";
 const COLUMNS: [Column; 14] = [
     Column::text("election_timeout", "timeout"),
     Column::number("elections", "elections", ""),
-    Column::number("p50_ms", "p50", "ms").of(Metric::ElectionTime),
-    Column::number("p99_ms", "p99", "ms").of(Metric::ElectionTime),
-    Column::number("mean_ms", "mean", "ms").of(Metric::ElectionTime),
-    Column::interval("mean_trials_ms", "range of trial means", "ms"),
-    Column::number("min_ms", "min", "ms").of(Metric::ElectionTime),
-    Column::number("max_ms", "max", "ms").of(Metric::ElectionTime),
+    Column::number("p50_ms", "p50", "ms")
+        .in_group("election time", "p50")
+        .of(Metric::ElectionTime),
+    Column::number("p99_ms", "p99", "ms")
+        .in_group("election time", "p99")
+        .of(Metric::ElectionTime),
+    Column::number("mean_ms", "mean", "ms")
+        .in_group("election time", "mean")
+        .of(Metric::ElectionTime),
+    Column::interval("mean_trials_ms", "range of trial means", "ms")
+        .in_group("election time", "range of trial means"),
+    Column::number("min_ms", "min", "ms")
+        .in_group("election time", "min")
+        .of(Metric::ElectionTime),
+    Column::number("max_ms", "max", "ms")
+        .in_group("election time", "max")
+        .of(Metric::ElectionTime),
     Column::number("terms", "terms", ""),
     Column::number("first_write_p50_ms", "first write", "ms"),
     Column::number("unended", "no winner", ""),

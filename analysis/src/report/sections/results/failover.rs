@@ -69,9 +69,13 @@ const COLUMN_CAPTIONS: [(&str, &str); 3] = [
 const COLUMNS: [Column; 13] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
-    Column::number("failover_ms", "mean", "ms").of(Metric::Outage),
+    Column::number("failover_ms", "mean", "ms")
+        .in_group("outage", "mean")
+        .of(Metric::Outage),
     Column::confidence_interval("failover_95_ms", "ms"),
-    Column::interval("failover_trials_ms", "min–max", "ms").of(Metric::Outage),
+    Column::interval("failover_trials_ms", "min–max", "ms")
+        .in_group("outage", "min–max")
+        .of(Metric::Outage),
     Column::interval("election_timeout_ms", "election timeout", "ms").with_role(Role::Condition),
     Column::number("attempt_limit_ms", "retry timeout", "ms").with_role(Role::Condition),
     Column::text("trials", "trials"),

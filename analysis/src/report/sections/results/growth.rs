@@ -28,10 +28,18 @@ fn columns() -> [Column; 10] {
         Column::text("meanwhile", "task"),
         Column::number("entries", "log entries", ""),
         Column::number("took_s", "duration", "s"),
-        Column::number("p50_ms", "median per-second p50", "ms").of(Metric::P50),
-        Column::number("p99_ms", "median per-second p99", "ms").of(Metric::P99),
-        Column::number("p99_ratio", "median p99 ratio", "×").of(Metric::P99),
-        Column::number("p50_ratio", "median p50 ratio", "×").of(Metric::P50),
+        Column::number("p50_ms", "median per-second p50", "ms")
+            .in_group("median per-second", "p50")
+            .of(Metric::P50),
+        Column::number("p99_ms", "median per-second p99", "ms")
+            .in_group("median per-second", "p99")
+            .of(Metric::P99),
+        Column::number("p99_ratio", "median p99 ratio", "×")
+            .in_group("median ratio", "p99")
+            .of(Metric::P99),
+        Column::number("p50_ratio", "median p50 ratio", "×")
+            .in_group("median ratio", "p50")
+            .of(Metric::P50),
         Column::number("worst_p99_ms", "max per-second p99", "ms").of(Metric::P99),
     ]
 }

@@ -35,17 +35,26 @@ const COLUMNS: [Column; 4] = [
 
 /// The columns of [`ratio_cells`].
 pub(crate) const RATIO_COLUMNS: [Column; 9] = [
-    Column::number("ops_per_s_ratio", "throughput ratio", ""),
+    Column::number("ops_per_s_ratio", "throughput ratio", "").in_group("ratio", "throughput"),
     Column::confidence_interval("ops_per_s_ratio_95", ""),
     Column::number("p50_ratio", "p50 ratio", "")
+        .in_group("ratio", "p50")
         .of(Metric::P50)
         .file_only(),
     Column::confidence_interval("p50_ratio_95", "").file_only(),
-    Column::number("p99_ratio", "p99 ratio", "").of(Metric::P99),
+    Column::number("p99_ratio", "p99 ratio", "")
+        .in_group("ratio", "p99")
+        .of(Metric::P99),
     Column::confidence_interval("p99_ratio_95", ""),
-    Column::text("ops_per_s_ratio_from", "throughput ratio computed from").page_only(),
-    Column::text("p50_ratio_from", "p50 ratio computed from").file_only(),
-    Column::text("p99_ratio_from", "p99 ratio computed from").page_only(),
+    Column::text("ops_per_s_ratio_from", "throughput ratio computed from")
+        .in_group("ratio computed from", "throughput")
+        .page_only(),
+    Column::text("p50_ratio_from", "p50 ratio computed from")
+        .in_group("ratio computed from", "p50")
+        .file_only(),
+    Column::text("p99_ratio_from", "p99 ratio computed from")
+        .in_group("ratio computed from", "p99")
+        .page_only(),
 ];
 
 /// Compares each number of replicas with the default cluster size.

@@ -1,130 +1,195 @@
 //! Writes tables as LaTeX files for `\input`, for documents with one or two columns.
 //!
-//! Tables use the rules of booktabs. siunitx (version 3) aligns numbers at their decimal points and
-//! sets their units in the head. The first line of a file names the packages that it needs. Authors
-//! can replace the caption and the explanation below the table. [`layout`] describes how a table
-//! fits the page.
+//! Rust chooses a table's shape, and TeX measures it to choose its size. No table is rotated, loses a
+//! column, or parts a value from its confidence interval.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `content.rs`, `escape.rs` | the LaTeX of a cell, and its width in characters |
+//! | `grid.rs`, `row_headings.rs` | the arrangements of cells and headings |
+//! | `panel.rs`, `shape.rs` | the columns that fit side by side, and the choice of a shape |
+//! | `floats.rs`, `tabular.rs` | the rows of each float, and their LaTeX |
+//! | `notes.rs` | the symbols of marks, and the lines below a table |
 //!
 //! ⚠ Spanish babel makes `<` and `>` active characters, so a comparison needs `\string` before them.
 
-mod columns;
+mod content;
 pub(in crate::report) mod escape;
-mod layout;
+mod floats;
+mod grid;
 mod notes;
-mod reshape;
+mod panel;
+mod row_headings;
+mod shape;
+mod tabular;
 #[cfg(test)]
 mod tests;
-mod width;
 
 use std::fmt::Write as _;
-use std::ops::Range;
 
-use crate::lists::present;
-use crate::prose::capitalized;
-use crate::report::document::{Cell, Table, Text};
-use columns::{Align, LatexColumn};
-use layout::{FontSize, Layout, Space};
+use crate::prose::{capitalized, text_if};
+use crate::report::document::{Table, Text};
+use crate::report::wording::audit::Audit;
+use floats::Block;
+use grid::Grid;
+use notes::Notes;
+use panel::Panel;
+use shape::Shape;
 
-/// The number of rows above which groups of rows are separated by space.
-const ROWS_WITH_SPACE: usize = 6;
+/// The characters of a line. This many digits fill the text of `article` (345 pt) at 7.5 pt.
+const LINE_WIDTH: usize = 86;
+
+/// The same for a text that is wider than [`WIDE_PAGE_PT`], such as one of 15 cm.
+const WIDE_LINE_WIDTH: usize = 106;
+
+const WIDE_PAGE_PT: u16 = 425;
 
 /// A `\clearpage` follows after this many floats. Old LaTeX versions can hold back only 18.
 const MAX_PENDING_FLOATS: usize = 10;
 
-/// The explanation of the mark if the notes have none.
-const MARK_NOTE: &str = "⚠ marks a failure or an invalid result; the report says why.";
+/// The characters in a line of the notes.
+const NOTE_LINE_WIDTH: usize = 70;
+
+const PACKAGES: &str = "% Needs \\usepackage{array,booktabs,graphicx,siunitx} (siunitx 3).\n";
+
+/// Defines `\TelegraftSet`, which sets a tabular in a box and chooses its float. The box is made
+/// outside the float, so it needs its own line spacing and font. By default, siunitx groups decimals
+/// too, and no four-digit number below a five-digit one.
+const SIZING: &str = r"% A table that is too wide gets a smaller font, then both columns of the page, and is then scaled.
+\ifdefined\TelegraftBox\else\newsavebox\TelegraftBox\fi
+\def\TelegraftSet#1#2#3{\sbox\TelegraftBox{\linespread{1}\normalfont#1\setlength\tabcolsep{#2}%
+  \sisetup{group-digits=integer,group-minimum-digits=4,table-align-text-after=false}#3}%
+  \ifdim\wd\TelegraftBox\string>\columnwidth\def\TelegraftFloat{table*}\else\def\TelegraftFloat{table}\fi}%
+\def\TelegraftItalic{\itshape\sisetup{mode=text,reset-text-shape=false}}%
+\def\TelegraftShow{\ifdim\wd\TelegraftBox\string>\linewidth
+  \ifdefined\resizebox\sbox\TelegraftBox{\resizebox{\linewidth}{!}{\usebox\TelegraftBox}}\fi\fi\usebox\TelegraftBox}%
+";
+
+const SET_SMALL: &str = r"\TelegraftSet\small{.6em}\TelegraftTabular";
+const SET_SMALLER: &str = r"\TelegraftSet\footnotesize{.4em}\TelegraftTabular";
 
 impl Table {
-    /// Returns the table as one or several floats, with caption, notes and the label `tab:NAME`. A
-    /// summary loses columns until it fits a column of the page.
+    /// Returns the table as one or several floats, with caption, notes and the label `tab:NAME`.
     pub(crate) fn latex(&self) -> String {
-        let shorter = self.shortened();
-        let mut writers = shorter.iter().map(|table| table.typeset(Space::Column));
-        let fitting = writers.find(|writer| writer.layout.space == Space::Column);
-        let writer = fitting.unwrap_or_else(|| self.typeset(Space::Column));
-        if writer.layout.space.may_be_rotated()
-            && let Some(transposed) = self.transposed()
-        {
-            return transposed.typeset(Space::Column).file();
-        }
-        writer.file()
+        let writer = Writer::new(self);
+        writer.file(&writer.floats(LINE_WIDTH))
     }
 
-    /// Like [`Table::latex`], but keeps all columns, and is never transposed. Confidence intervals move
-    /// below their values if the table then fits a column, or would else be rotated.
-    pub(crate) fn latex_as_arranged(&self) -> String {
-        let writer = self.typeset(Space::Column);
-        if writer.layout.space == Space::Column {
-            return writer.file();
-        }
-        let stacked = self.stacked();
-        let narrower = stacked.typeset(Space::Column);
-        if narrower.layout.space == Space::Column || writer.layout.space.may_be_rotated() {
-            return narrower.file();
-        }
-        writer.file()
-    }
-
-    /// Like [`Table::latex`], for the paper: with all columns that have a value, on a page with one
-    /// column and small margins.
+    /// Like [`Table::latex`], for the paper: with only the rows and columns that have a value. A thesis
+    /// may input it too, so a table that would use a wide page has a second shape for a narrow one.
     pub(crate) fn latex_on_wide_page(&self) -> String {
-        let Some(table) = self.clone().without_blanks() else {
+        let Some(table) = self.without_fixed_rate_intervals().without_blanks() else {
             return String::new();
         };
-        // A thesis may have a narrower page, on which only a wider table needs to be rotated.
-        let narrow = table.typeset(Space::Page);
-        let wraps = narrow.layout.width_fractions.iter().any(Option::is_some);
-        if narrow.layout.space == Space::Page && !wraps {
-            return narrow.file();
+        let writer = Writer::new(&table);
+        let [narrow, wide] = [LINE_WIDTH, WIDE_LINE_WIDTH].map(|width| writer.floats(width));
+        if narrow == wide {
+            return writer.file(&wide);
         }
-        table.typeset(Space::WidePage).file()
+        writer.file(&format!(
+            "\\ifdim\\textwidth\\string>{WIDE_PAGE_PT}pt\n{wide}\\else % The same table for a narrow page.\n{narrow}\\fi\n"
+        ))
     }
 
-    /// Typesets the table for the `narrowest` space, or a wider one if it does not fit.
-    fn typeset(&self, narrowest: Space) -> TableWriter<'_> {
-        let notes = self.latex_notes();
-        let explanation = self.explanation();
-        let texts = notes.iter().chain([&explanation]);
-        let notes_width = texts.map(|text| width::width(&text.terminal())).sum();
-        let columns = (0..self.columns.len()).map(|at| LatexColumn::new(self, at));
-        let columns: Vec<LatexColumn> = columns.collect();
-        let layout = Layout::choose(&columns, notes_width, narrowest);
-        TableWriter {
-            table: self,
-            explanation,
+    /// Replaces the column of the audits by a note, if all of them passed.
+    fn take_passed_audits(&mut self) -> Option<Text> {
+        let at = self.position("audit")?;
+        if self.rows.iter().any(|row| row[at] != Audit::Ok.cell()) {
+            return None;
+        }
+        self.remove_column(at);
+        Some(Text::plain("Every audit passed."))
+    }
+
+    /// A second table of this name in a document gets the label `tab:NAME-2`. A macro counts them,
+    /// because `\includeonly` restores each counter, even an undefined one.
+    fn caption_with_label(&self) -> String {
+        let name = macro_name(&self.name);
+        format!(
+            "\\providecommand{{\\{name}Caption}}{{{}}}\n\\caption{{\\{name}Caption}}\n\
+             \\providecommand{{\\{name}Uses}}{{0}}\\xdef\\{name}Uses{{\\the\\numexpr\\{name}Uses+1}}%\n\
+             \\label{{tab:{}\\ifcase\\numexpr\\{name}Uses\\relax\\or\\else-\\{name}Uses\\fi}}\n",
+            escape::escape(self.title()),
+            self.name
+        )
+    }
+}
+
+/// What all shapes of a table have in common.
+struct Writer {
+    table: Table,
+    notes: Notes,
+    /// The note that replaces a constant column.
+    constant: Option<Text>,
+    grids: Vec<Grid>,
+}
+
+impl Writer {
+    fn new(table: &Table) -> Writer {
+        let mut table = table.with_row_marks();
+        let notes = Notes::new(&table);
+        let constant = table.take_passed_audits();
+        Writer {
+            grids: shape::grids(&table),
+            table,
             notes,
-            columns,
-            layout,
+            constant,
         }
     }
 
-    /// Returns the explanation of the columns, with the conditions of the measurements.
-    fn explanation(&self) -> Text {
-        match self.conditions.as_str() {
-            "" => self.caption.clone(),
-            conditions => {
-                let conditions = Text::plain(format!(" Conditions: {conditions}."));
-                self.caption.clone().then(conditions)
+    fn file(&self, floats: &str) -> String {
+        let comments = self.notes.comments();
+        format!("{PACKAGES}{comments}\\begingroup\n{SIZING}{floats}\\endgroup\n")
+    }
+
+    /// Returns the floats for lines of so many characters.
+    fn floats(&self, line_width: usize) -> String {
+        let shape = Shape::choose(&self.grids, line_width);
+        let intervals = text_if(
+            shape.grid.has_intervals_below(),
+            format!("In parentheses: {}.", grid::interval_name(&self.table)),
+        );
+        let note_lines = (2 + self.notes.chars() / NOTE_LINE_WIDTH) as f64;
+        let lines: f64 = shape.panels.iter().map(Panel::lines).sum();
+        let is_long = lines + note_lines > floats::MAX_LINES;
+        let floats = floats::divide(&shape.panels, note_lines);
+        let mut text = String::new();
+        for (nth, blocks) in floats.iter().enumerate() {
+            if nth > 0 && nth % MAX_PENDING_FLOATS == 0 {
+                text += "\\clearpage\n";
             }
+            let caption = match nth {
+                0 => self.table.caption_with_label(),
+                _ => "\\tablename~\\thetable{} (continued)\n".to_owned(),
+            };
+            // Document classes leave no space below captions, because they expect them below a figure.
+            let _ = write!(
+                text,
+                "{}\\begin{{\\TelegraftFloat}}[htbp]\n\\centering\n{caption}\\par\\smallskip\n\\TelegraftShow\n",
+                measured_box(blocks, is_long)
+            );
+            if nth + 1 == floats.len() {
+                text += &self.notes.below(&intervals, self.constant.as_slice());
+            }
+            text += "\\end{\\TelegraftFloat}%\n";
         }
+        text
     }
+}
 
-    /// Returns the notes, and an explanation of the mark if it is used without one.
-    fn latex_notes(&self) -> Vec<Text> {
-        let mut notes = self.all_notes();
-        // A remark is its own explanation, and doubts have their notes.
-        let mut cells = self
-            .rows
-            .iter()
-            .flat_map(|row| self.columns.iter().zip(row));
-        let has_marks = cells
-            .any(|(column, cell)| cell.is_marked() && !cell.is_doubted() && column.key != "remark");
-        let is_explained = self.notes.iter().any(Text::is_marked) || self.caption.is_marked();
-        if has_marks && !is_explained {
-            notes.push(Text::parse(MARK_NOTE));
-        }
-        notes
+/// Sets the tabulars of one float, one below the other. All floats of a long table get the smaller font.
+fn measured_box(blocks: &[Block<'_>], is_long: bool) -> String {
+    let tabulars: Vec<String> = blocks.iter().map(tabular::tabular).collect();
+    let mut content = tabulars.join("\\\\\n\\addlinespace[1em]\n");
+    if blocks.len() > 1 {
+        content = format!("\\begin{{tabular}}{{@{{}}c@{{}}}}\n{content}\n\\end{{tabular}}");
     }
+    let set = if is_long {
+        format!("{SET_SMALLER}\n")
+    } else {
+        format!("{SET_SMALL}\n\\ifdim\\wd\\TelegraftBox\\string>\\columnwidth{SET_SMALLER}\\fi\n")
+    };
+    format!("\\def\\TelegraftTabular{{%\n{content}}}%\n{set}")
 }
 
 /// Returns the prefix of a table's macros: `LatencyTypical` for `latency-typical`.
@@ -139,236 +204,4 @@ fn digit_as_letter(c: char) -> char {
         Some(digit) => char::from(b'A' + digit as u8),
         None => c,
     }
-}
-
-impl Cell {
-    /// Returns the cell for the text of a document.
-    pub(crate) fn latex(&self) -> String {
-        columns::latex(self, &Align::Left)
-    }
-}
-
-/// A table with its layout.
-struct TableWriter<'a> {
-    table: &'a Table,
-    explanation: Text,
-    notes: Vec<Text>,
-    columns: Vec<LatexColumn>,
-    layout: Layout,
-}
-
-impl TableWriter<'_> {
-    fn file(&self) -> String {
-        let mut text = self.packages();
-        let name = macro_name(&self.table.name);
-        let _ = writeln!(
-            text,
-            "% To replace the caption or the explanation, define \\{name}Caption or \\{name}Note \
-             before \\input."
-        );
-        let environment = match self.layout.space {
-            Space::Column => "table",
-            Space::Page => "table*",
-            Space::WidePage => {
-                // A macro holds the environment's name, so that `\begin` and `\end` agree.
-                let line_width = self.layout.space.line_width();
-                let _ = write!(
-                    text,
-                    "\\begingroup\n\
-                     % The table is rotated if the page is too narrow.\n\
-                     \\def\\TableFloat{{table*}}\n\
-                     \\ifdim\\textwidth\\string<{line_width}pt \\def\\TableFloat{{sidewaystable*}}\\fi\n"
-                );
-                "\\TableFloat"
-            }
-            Space::Rotated => "sidewaystable*",
-        };
-        let parts = &self.layout.parts;
-        for (at, rows) in parts.iter().enumerate() {
-            if at > 0 && at % MAX_PENDING_FLOATS == 0 {
-                text += "\\clearpage\n";
-            }
-            let _ = writeln!(text, "\\begin{{{environment}}}[htbp]\n\\centering");
-            text += &match at {
-                0 => self.caption(),
-                _ => "\\tablename~\\thetable{} (continued)\n".to_owned(),
-            };
-            // Document classes leave no space below captions, because they expect them below a
-            // figure.
-            text += "\\par\\smallskip\n";
-            text += &self.tabular(rows.clone());
-            if at + 1 == parts.len() {
-                text += &self.notes();
-            }
-            let _ = writeln!(text, "\\end{{{environment}}}");
-        }
-        if self.layout.space == Space::WidePage {
-            text += "\\endgroup\n";
-        }
-        text
-    }
-
-    fn packages(&self) -> String {
-        let packages = present([
-            Some("array"),
-            Some("booktabs"),
-            self.layout.scaled.then_some("graphicx"),
-            self.layout.space.may_be_rotated().then_some("rotating"),
-            Some("siunitx"),
-        ]);
-        format!(
-            "% Needs \\usepackage{{{}}} (siunitx 3).\n",
-            packages.join(",")
-        )
-    }
-
-    /// Returns the caption with its label. A second table of this name in a document gets
-    /// `tab:NAME-2`. A macro counts them, because `\includeonly` restores each counter, even an
-    /// undefined one.
-    fn caption(&self) -> String {
-        let name = macro_name(&self.table.name);
-        format!(
-            "\\providecommand{{\\{name}Caption}}{{{}}}\n\\caption{{\\{name}Caption}}\n\
-             \\providecommand{{\\{name}Uses}}{{0}}\\xdef\\{name}Uses{{\\the\\numexpr\\{name}Uses+1}}%\n\
-             \\label{{tab:{}\\ifcase\\numexpr\\{name}Uses\\relax\\or\\else-\\{name}Uses\\fi}}\n",
-            escape::escape(self.table.title()),
-            self.table.name
-        )
-    }
-
-    /// Returns the explanation and the notes, which follow the last rows.
-    fn notes(&self) -> String {
-        let name = macro_name(&self.table.name);
-        let mut paragraphs = Vec::new();
-        let mut text = String::new();
-        if !self.explanation.is_empty() {
-            let note = escape::marked_up(self.explanation.spans());
-            let _ = writeln!(text, "\\providecommand{{\\{name}Note}}{{{note}}}");
-            paragraphs.push(format!("\\{name}Note"));
-        }
-        paragraphs.extend(
-            self.notes
-                .iter()
-                .map(|note| escape::marked_up(note.spans())),
-        );
-        if !paragraphs.is_empty() {
-            let _ = write!(
-                text,
-                "\\par\\smallskip\n\\begin{{minipage}}{{\\linewidth}}\n\\footnotesize\n{}\n\
-                 \\end{{minipage}}\n",
-                paragraphs.join("\\par\n")
-            );
-        }
-        text
-    }
-
-    /// Returns some rows below the header of the table.
-    fn tabular(&self, rows: Range<usize>) -> String {
-        let mut text = self.font_selection();
-        if self.layout.scaled {
-            text += "\\resizebox{\\linewidth}{!}{%\n";
-        }
-        let _ = writeln!(text, "\\begin{{tabular}}{{{}}}\n\\toprule", self.preamble());
-        if self
-            .table
-            .columns
-            .iter()
-            .any(|column| !column.header.is_empty())
-        {
-            let _ = writeln!(text, "{}\\midrule", self.header_rows());
-        }
-        text += &self.rows(rows);
-        text += "\\bottomrule\n\\end{tabular}";
-        text += if self.layout.scaled { "}\n" } else { "\n" };
-        text
-    }
-
-    fn font_selection(&self) -> String {
-        let font_commands = |size: &FontSize, gap: f64| {
-            format!("{}\\setlength{{\\tabcolsep}}{{{gap}pt}}", size.command)
-        };
-        let size = font_commands(self.layout.size, self.layout.gap);
-        let Some((larger, width)) = self.layout.larger else {
-            return size + "\n";
-        };
-        let larger = font_commands(larger, larger.gap);
-        format!("\\ifdim\\linewidth\\string<{width}pt {size}\\else{larger}\\fi\n")
-    }
-
-    fn preamble(&self) -> String {
-        let columns: Vec<String> = self
-            .columns
-            .iter()
-            .zip(&self.layout.width_fractions)
-            .map(|(column, width_fraction)| column_specification(&column.align, *width_fraction))
-            .collect();
-        if columns.iter().any(|column| column.len() > 1) {
-            // Each column specification has its own line.
-            format!("@{{}}\n  {}\n@{{}}", columns.join("\n  "))
-        } else {
-            format!("@{{}}{}@{{}}", columns.concat())
-        }
-    }
-
-    /// Returns the headers, aligned at their last lines, with the units below them.
-    fn header_rows(&self) -> String {
-        let heights = self.columns.iter().map(|column| column.header.len());
-        let height = heights.max().unwrap_or(0);
-        let mut text = String::new();
-        for line in 0..height {
-            let header_cell = |column: &LatexColumn| {
-                let at = (line + column.header.len()).checked_sub(height);
-                let header = at.and_then(|at| column.header.get(at));
-                header.map_or_default(|header| format!("{{{}}}", escape::escape(header)))
-            };
-            text += &row(self.columns.iter().map(header_cell));
-        }
-        if self.columns.iter().any(|column| column.unit.is_some()) {
-            let unit_cell = |column: &LatexColumn| match &column.unit {
-                Some(unit) => format!("{{{unit}}}"),
-                None => String::new(),
-            };
-            text += &row(self.columns.iter().map(unit_cell));
-        }
-        text
-    }
-
-    fn rows(&self, rows: Range<usize>) -> String {
-        let wrapped = self.layout.width_fractions.iter().any(Option::is_some);
-        let first_cell = |at: usize| self.table.rows.get(at).and_then(|row| row.first());
-        let count = self.table.rows.len();
-        let in_groups =
-            count > ROWS_WITH_SPACE && (1..count).any(|at| first_cell(at) == first_cell(at - 1));
-        let mut text = String::new();
-        for at in rows.clone() {
-            if at > rows.start {
-                if wrapped {
-                    text += "\\addlinespace[2pt]\n";
-                } else if in_groups && first_cell(at) != first_cell(at - 1) {
-                    text += "\\addlinespace\n";
-                }
-            }
-            text += &row(self.columns.iter().map(|column| column.cells[at].clone()));
-        }
-        text
-    }
-}
-
-/// Returns a column's entry in the preamble. A column with a `width_fraction` wraps.
-fn column_specification(align: &Align, width_fraction: Option<f64>) -> String {
-    if let Some(width_fraction) = width_fraction {
-        return format!(">{{\\raggedright\\arraybackslash}}p{{{width_fraction:.3}\\linewidth}}");
-    }
-    match align {
-        Align::Left => "l".to_owned(),
-        Align::Right => "r".to_owned(),
-        Align::Point(format) => format!(
-            "S[table-format={format},table-number-alignment=right,table-text-alignment=right]"
-        ),
-    }
-}
-
-fn row(cells: impl Iterator<Item = String>) -> String {
-    let cells: Vec<String> = cells.collect();
-    format!("{} \\\\\n", cells.join(" & "))
 }

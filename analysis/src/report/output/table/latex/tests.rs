@@ -1,79 +1,149 @@
-//! Checks the floats, captions and notes of LaTeX tables.
+//! Checks the shapes, floats and captions of LaTeX tables.
 
 use super::*;
-use crate::report::document::Column;
-use crate::report::output::table::samples;
-
-/// A table with `rows` rows in groups of eight, and as many text columns as `names` has.
-fn table(names: &[&str], rows: usize) -> Table {
-    let columns = vec![Column::text("c", "c"); names.len()];
-    let caption = Text::parse("Rates by `system`.");
-    let mut table = Table::new("read-modes", caption, &columns);
-    table.conditions = "64 clients".to_owned();
-    for row in 0..rows {
-        let mut cells: Vec<Cell> = names.iter().map(|name| Cell::text(*name)).collect();
-        cells[0] = Cell::text(format!("{}{}", names[0], row / 8));
-        table.row(cells);
-    }
-    table
-}
+use crate::number::Number;
+use crate::report::document::{Cell, Column, ColumnGroup};
 
 fn count(text: &str, part: &str) -> usize {
     text.matches(part).count()
 }
 
+fn floats(text: &str) -> Vec<&str> {
+    text.split("\\def\\TelegraftTabular").skip(1).collect()
+}
+
+/// The value in a row and a column. No two cells have the same.
+fn value(row: usize, column: usize) -> u64 {
+    (100_000 + 1_000 * row + 10 * column) as u64
+}
+
+fn interval_latex(value: u64) -> String {
+    format!("\\num{{{}}}--\\num{{{}}}", value - 1, value + 1)
+}
+
+/// A table with `metrics` values and intervals in each row. Groups of four rows share a label.
+fn table(label: &str, rows: usize, metrics: usize) -> Table {
+    let mut columns = vec![Column::text("name", "name"), Column::text("op", "op")];
+    for nth in 0..metrics {
+        columns.push(Column::owned_number(
+            format!("m{nth}"),
+            format!("m{nth}"),
+            "ms",
+        ));
+        columns.push(Column::owned_confidence_interval(format!("m{nth}_95"), ""));
+    }
+    let mut table = Table::new("read-modes", Text::default(), &columns);
+    for row in 0..rows {
+        let mut cells = vec![
+            Cell::text(format!("{label}{}", row / 4)),
+            Cell::text(format!("op{}", row % 4)),
+        ];
+        for value in (0..metrics).map(|column| value(row, column)) {
+            let [low, high] = [value - 1, value + 1].map(Number::count);
+            cells.extend([Cell::count(value), Cell::Interval(low, high)]);
+        }
+        table.row(cells);
+    }
+    table
+}
+
 #[test]
-fn a_table_takes_two_columns_only_if_it_needs_them() {
-    let narrow = table(&["write-heavy", "telegraft", "20,312"], 5).latex();
-    assert!(narrow.contains("\\begin{table}[htbp]"), "{narrow}");
-    let wide = table(&["write-heavy"; 6], 5).latex();
-    assert!(wide.contains("\\begin{table*}[htbp]"), "{wide}");
-    let wider = table(&["write-heavy"; 9], 5).latex();
-    assert!(
-        wider.contains("\\ifdim\\textwidth\\string<452pt \\def\\TableFloat{sidewaystable*}\\fi"),
-        "{wider}"
+fn every_shape_has_each_value_once_and_in_one_tabular_with_its_interval() {
+    for label in ["a", &"a long label ".repeat(7)] {
+        for (rows, metrics) in [(1, 1), (1, 30), (3, 9), (5, 2), (8, 9), (90, 1), (90, 7)] {
+            let text = table(label, rows, metrics).latex();
+            for row in 0..rows {
+                for value in (0..metrics).map(|column| value(row, column)) {
+                    let digits = value.to_string();
+                    assert_eq!(count(&text, &digits), 1, "{value} in {text}");
+                    let mut tabulars = text.split("\\toprule");
+                    let own = tabulars.find(|one| one.contains(&digits)).unwrap();
+                    assert!(own.contains(&interval_latex(value)), "{value} in {text}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn one_interval_stands_beside_its_value_and_several_below() {
+    let beside = table("a", 2, 1).latex();
+    let row = format!("100000 & {} \\\\", interval_latex(100_000));
+    assert!(beside.contains(&row), "{beside}");
+    let below = table("a", 2, 2).latex();
+    let rows = format!(
+        "100000 & 100010 \\\\\n &  & {{\\footnotesize({})}} &",
+        interval_latex(100_000)
     );
-    let widest = table(&["write-heavy"; 11], 5).latex();
-    assert!(widest.contains("\\begin{sidewaystable*}"), "{widest}");
+    assert!(below.contains(&rows), "{below}");
 }
 
 #[test]
-fn a_long_table_becomes_several_floats() {
-    let text = table(&["write-heavy", "end"], 100).latex();
-    let floats: Vec<&str> = text.split("\\end{table}\n").collect();
-    let [first, middle @ .., last, ""] = floats.as_slice() else {
-        panic!("one float: {text}");
-    };
-    assert_eq!(count(&text, "& end \\\\"), 100);
+fn a_wide_table_of_few_rows_gets_its_metrics_in_the_rows() {
+    let mut table = table("a", 3, 9);
+    let text = table.latex();
+    assert!(
+        text.contains("m8 (ms) & 100080 & 101080 & 102080"),
+        "{text}"
+    );
+    // A table that has them there already keeps its rows.
+    table.has_metric_rows = true;
+    assert!(
+        table
+            .latex()
+            .contains("op2 & \\num{102000} & \\num{102010}")
+    );
+}
+
+#[test]
+fn a_long_label_becomes_a_line_above_its_rows() {
+    let text = table(&"label ".repeat(7), 8, 3).latex();
+    assert_eq!(count(&text, "{\\TelegraftItalic label label"), 2, "{text}");
+    assert!(text.contains("\nop3 & 107000 & "), "{text}");
+}
+
+#[test]
+fn neighbours_of_one_group_share_their_heading_and_unit() {
+    let columns = [
+        Column::text("name", "name"),
+        Column::P50,
+        Column::P99,
+        Column::number("p99_ratio", "p99 latency ratio", ""),
+        Column::number("mean_ms", "mean latency", "ms").in_group(ColumnGroup::LATENCY, "mean"),
+    ];
+    let mut table = Table::new("t", Text::default(), &columns);
+    table.row([vec![Cell::text("a")], vec![Cell::count(1); 4]].concat());
+    let text = table.latex();
+    assert_eq!(count(&text, "\\multicolumn"), 1, "{text}");
+    assert!(text.contains("\\multicolumn{2}{c}{latency (ms)}"), "{text}");
+    assert!(text.contains("\\cmidrule(lr){2-3}"), "{text}");
+}
+
+#[test]
+fn a_long_table_becomes_several_floats_of_whole_groups() {
+    let text = table("group", 100, 1).latex();
+    let floats = floats(&text);
+    assert!(floats.len() > 2, "{text}");
     assert_eq!(count(&text, "\\caption{"), 1);
-    assert!(first.contains("\\caption{\\ReadModesCaption}"));
-    assert!(last.contains("\\ReadModesNote\n"));
-    for part in middle.iter().chain([last]) {
-        assert!(part.contains("\\tablename~\\thetable{} (continued)"));
+    assert!(floats[0].contains("\\caption{\\ReadModesCaption}"));
+    for float in &floats[1..] {
+        assert!(float.contains("\\tablename~\\thetable{} (continued)"));
     }
-    // Groups stay together.
-    for group in 0..12 {
-        let name = format!("write-heavy{group} ");
-        let parts = floats.iter().filter(|part| part.contains(&name)).count();
-        assert_eq!(parts, 1, "{name}");
+    for group in 0..25 {
+        assert_eq!(count(&text, &format!("group{group} ")), 1, "{text}");
     }
 }
 
 #[test]
-fn authors_can_replace_caption_and_explanation() {
-    let text = table(&["write-heavy"], 1).latex();
-    assert!(text.contains("\\providecommand{\\ReadModesCaption}{Read consistency modes}"));
-    let note = "{\\ReadModesNote}{Rates by \\texttt{system}. Conditions: 64 clients.}";
-    assert!(text.contains(note), "{text}");
-    // The explanation of a mark stays.
-    let marked = samples::throughput().latex();
-    let explanation = "\\ThroughputNote\\par\n$\\dagger$\\,Not counted: ";
-    assert!(marked.contains(explanation), "{marked}");
-}
-
-#[test]
-fn a_wide_table_of_one_row_is_transposed_and_not_rotated() {
-    let text = table(&["write-heavy"; 11], 1).latex();
-    assert!(text.contains("\\begin{table}[htbp]"), "{text}");
-    assert_eq!(count(&text, "c & write-heavy"), 11, "{text}");
+fn numbers_have_room_for_their_sign_and_digits() {
+    let mut table = Table::new("t", Text::default(), &[Column::number("n", "n", "ms")]);
+    for value in [-0.5, 12_345.0, 1e-300, f64::INFINITY] {
+        table.row(vec![Cell::number(Some(value))]);
+    }
+    table.row(vec![Cell::BeyondTimeout]);
+    let text = table.latex();
+    assert!(text.contains("S[table-format=-5.3]"), "{text}");
+    let rows =
+        "-0.500 \\\\\n12300 \\\\\n{\\num{1.00e-300}} \\\\\n{$\\infty$} \\\\\n{$>$timeout} \\\\";
+    assert!(text.contains(rows), "{text}");
 }

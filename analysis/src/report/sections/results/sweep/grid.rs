@@ -62,7 +62,10 @@ pub(crate) fn table<'c>(context: &'c Context<'c>) -> Option<Table> {
             .replace([' ', '/', '–'], "_");
         let key = format!("{}_at_{}_{id}", metric.key(), setting.names().key);
         let header = phrase(Key::Of(setting), same_value[0]);
-        columns.push(Column::owned_number(key, header, "").of(metric));
+        columns.push(Column {
+            has_numeric_header: true,
+            ..Column::owned_number(key, header, "").of(metric)
+        });
     }
     let mut table = context.table(
         TableId::Sweep,

@@ -1,0 +1,227 @@
+//! The content of a cell or heading: its LaTeX, its width in characters, and its lines if it wraps.
+
+use super::escape::{escape, lacks_glyph};
+use super::notes;
+use crate::number::Number;
+use crate::report::document::{Cell, UNKNOWN};
+use crate::report::output::latex_cell;
+
+/// The width of a character that may be written as its code point, such as `[U+202E]`.
+const CODE_POINT_WIDTH: usize = 9;
+
+/// A parenthesis of up to this width stays on one line.
+const MAX_UNBROKEN_PARENTHESIS: usize = 18;
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Content {
+    /// What readers see, without the symbols.
+    pub(super) text: String,
+    /// The same in LaTeX.
+    pub(super) latex: String,
+    /// The digits of a number that can be aligned at its decimal point.
+    pub(super) digits: Option<String>,
+    /// The symbols of the marks, in LaTeX.
+    pub(super) symbols: String,
+    pub(super) symbol_count: usize,
+    /// Whether the numbers in the text go through siunitx. Those in a name do not.
+    has_numbers: bool,
+    /// Whether it is a number or an interval, which is never broken.
+    pub(super) is_value: bool,
+}
+
+impl Content {
+    pub(super) fn of(cell: &Cell) -> Content {
+        let value = match cell.unmarked() {
+            Cell::Sparse(number) => Cell::Number(number),
+            value => value,
+        };
+        let digits = match value {
+            Cell::Number(number) => latex_cell::digits(number),
+            _ => None,
+        };
+        let text = match value {
+            Cell::Number(number) => number_text(number),
+            Cell::Interval(low, high) => {
+                let separator = if low.value < 0.0 { " to " } else { "–" };
+                number_text(low) + separator + &number_text(high)
+            }
+            _ => value.shown(),
+        };
+        Content {
+            text,
+            latex: latex_cell::latex(&value),
+            digits,
+            symbols: notes::symbols(cell),
+            symbol_count: cell.symbols().len(),
+            has_numbers: !matches!(value, Cell::Text(_) | Cell::System(..)),
+            is_value: matches!(value, Cell::Number(_) | Cell::Interval(..)),
+        }
+    }
+
+    pub(super) fn words(text: &str, has_numbers: bool) -> Content {
+        if has_numbers {
+            Content::of(&Cell::with_numbers(text))
+        } else {
+            Content::of(&Cell::text(text))
+        }
+    }
+
+    pub(super) fn plain(text: &str) -> Content {
+        Content::words(text, false)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.text.is_empty() && self.symbols.is_empty()
+    }
+
+    pub(super) fn is_dash(&self) -> bool {
+        self.text == UNKNOWN && self.symbols.is_empty()
+    }
+
+    /// Whether the text has only numerals, such as `1,024` or `2/3`.
+    pub(super) fn is_numeral(&self) -> bool {
+        let mut chars = self.text.chars();
+        chars.next().is_some_and(|c| c.is_ascii_digit())
+            && chars.all(|c| c.is_ascii_digit() || ",./".contains(c))
+    }
+
+    pub(super) fn width(&self) -> usize {
+        width(&self.text) + self.symbol_count
+    }
+
+    pub(super) fn with_symbols(&self) -> String {
+        format!("{}{}", self.latex, self.symbols)
+    }
+
+    /// Appends a separator and another content.
+    pub(super) fn then(&self, separator: &str, next: &Content) -> Content {
+        Content {
+            text: format!("{}{separator}{}", self.text, next.text),
+            latex: self.with_symbols() + &escape(separator) + &next.latex,
+            digits: None,
+            ..next.clone()
+        }
+    }
+
+    pub(super) fn in_parentheses(&self) -> Content {
+        Content {
+            text: format!("({})", self.text),
+            latex: format!("({})", self.latex),
+            digits: None,
+            ..self.clone()
+        }
+    }
+
+    pub(super) fn widest_word(&self) -> usize {
+        let words = words(&self.text);
+        words.iter().map(|word| width(word)).max().unwrap_or(0)
+    }
+
+    /// Returns lines of at most `max_width`. The last one has the symbols.
+    pub(super) fn wrapped(&self, max_width: usize) -> Vec<Content> {
+        if width(&self.text) <= max_width {
+            return vec![self.clone()];
+        }
+        self.divided_into(&wrap(&self.text, max_width))
+    }
+
+    /// Returns its words. One that is wider than `max_width` is broken.
+    pub(super) fn word_by_word(&self, max_width: usize) -> Vec<Content> {
+        let words = words(&self.text);
+        let pieces = words.iter().flat_map(|word| wrap(word, max_width));
+        self.divided_into(&pieces.collect::<Vec<_>>())
+    }
+
+    fn divided_into(&self, lines: &[String]) -> Vec<Content> {
+        let mut lines: Vec<Content> = lines
+            .iter()
+            .map(|line| Content::words(line, self.has_numbers))
+            .collect();
+        if let Some(last) = lines.last_mut() {
+            last.symbols.clone_from(&self.symbols);
+            last.symbol_count = self.symbol_count;
+        }
+        lines
+    }
+
+    pub(super) fn line_count(&self, max_width: usize) -> usize {
+        if width(&self.text) <= max_width {
+            return 1;
+        }
+        wrap(&self.text, max_width).len()
+    }
+}
+
+/// Returns about as many characters as LaTeX prints. A very long number has an exponent there.
+fn number_text(number: Number) -> String {
+    match latex_cell::digits(number) {
+        None if number.value.is_finite() => format!("{:.2e} × 10", number.value),
+        _ => number.to_string(),
+    }
+}
+
+pub(super) fn widest<'a>(contents: impl IntoIterator<Item = &'a Content>) -> usize {
+    contents.into_iter().map(Content::width).max().unwrap_or(0)
+}
+
+/// Counts characters, in units of a digit's width. Narrow ones count less, and wide ones more.
+fn width(text: &str) -> usize {
+    let sixths = |c: char| match c {
+        _ if lacks_glyph(c) => 6 * CODE_POINT_WIDTH,
+        _ if " .,:;-()fijl".contains(c) => 4,
+        _ if "cerstz".contains(c) => 5,
+        _ if c.is_uppercase() || "mw%+=<>−×≥→".contains(c) => 9,
+        _ => 6,
+    };
+    text.chars().map(sixths).sum::<usize>().div_ceil(6)
+}
+
+/// Splits a text at its spaces, except before a percent sign and within a short parenthesis.
+fn words(text: &str) -> Vec<String> {
+    let mut words: Vec<String> = Vec::new();
+    for word in text.split(' ') {
+        let is_open = |last: &str| {
+            last.starts_with('(')
+                && !last.contains(')')
+                && width(last) + width(word) < MAX_UNBROKEN_PARENTHESIS
+        };
+        match words.last_mut() {
+            Some(last) if word.starts_with('%') || is_open(last) => *last += &format!(" {word}"),
+            _ => words.push(word.to_owned()),
+        }
+    }
+    words
+}
+
+/// Breaks a text between words. A word that is too long is broken after a separator, or else anywhere.
+fn wrap(text: &str, max_width: usize) -> Vec<String> {
+    let mut lines = Vec::new();
+    let mut line = String::new();
+    for word in words(text) {
+        for piece in pieces(&word, max_width) {
+            if !line.is_empty() && width(&format!("{line}{piece}")) > max_width {
+                lines.push(line.trim_end().to_owned());
+                line.clear();
+            }
+            line += piece;
+        }
+        line.push(' ');
+    }
+    lines.push(line.trim_end().to_owned());
+    lines
+}
+
+fn pieces(word: &str, max_width: usize) -> Vec<&str> {
+    if width(word) <= max_width {
+        return vec![word];
+    }
+    let mut pieces = Vec::new();
+    for part in word.split_inclusive(['-', '/', '_']) {
+        if width(part) <= max_width {
+            pieces.push(part);
+        } else {
+            pieces.extend(part.split_inclusive(|_| true));
+        }
+    }
+    pieces
+}

@@ -1,0 +1,309 @@
+//! Arranges a table's cells in columns with headings: upright, or with its metrics in the rows.
+
+use super::content::{Content, widest};
+use crate::report::document::{Cell, Column, ColumnKind, Role, Table};
+
+/// A heading of up to this width stays on one line, if there is room.
+const MAX_UNBROKEN_HEADING: usize = 12;
+
+/// A table of texts with more columns is a list of settings, which together name a row.
+const MAX_TEXT_VALUES: usize = 10;
+
+/// A heading gets a third line only if two lines of this width are not enough.
+const MAX_HEADING_WIDTH: usize = 18;
+
+/// Where a confidence interval stands, seen from its value.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum IntervalPosition {
+    Beside,
+    Below,
+}
+
+pub(super) struct Grid {
+    /// The columns that name the rows.
+    pub(super) labels: Vec<GridColumn>,
+    pub(super) values: Vec<GridColumn>,
+    pub(super) row_count: usize,
+}
+
+pub(super) struct GridColumn {
+    /// The whole heading with its unit, on one line.
+    pub(super) title: Content,
+    /// The heading that the column shares with its neighbours. May be empty.
+    pub(super) span: Content,
+    /// The lines of its own heading.
+    pub(super) head: Vec<Content>,
+    /// The same in shorter lines, for a table that lacks room.
+    pub(super) narrow_head: Option<Vec<Content>>,
+    pub(super) kind: ColumnKind,
+    pub(super) cells: Vec<Content>,
+    /// The confidence interval below each cell. It is empty where there is none.
+    pub(super) below: Vec<Content>,
+}
+
+/// The index of a table's column of values, and that of their confidence intervals.
+#[derive(Clone, Copy)]
+struct Measure {
+    value: usize,
+    interval: Option<usize>,
+}
+
+impl Grid {
+    pub(super) fn upright(table: &Table, position: IntervalPosition) -> Grid {
+        let labels = (0..label_count(table)).map(|at| own_column(table, at));
+        let mut values = Vec::new();
+        let measures = measures(table);
+        let group = |measure: &Measure| table.columns[measure.value].group.as_ref();
+        let share_heading = |one: &Measure, next: &Measure| {
+            let headings = group(one).zip(group(next));
+            headings.is_some_and(|(one, next)| one.heading == next.heading)
+        };
+        for neighbours in measures.chunk_by(share_heading) {
+            for (measure, column) in neighbours.iter().zip(spanned_columns(table, neighbours)) {
+                let intervals = measure.interval.map(|at| contents(table, at));
+                values.extend(column.with_intervals(intervals, position, table));
+            }
+        }
+        if table.has_metric_rows {
+            values.iter_mut().for_each(GridColumn::centre);
+        }
+        Grid::new(labels.collect(), values, table.rows.len())
+    }
+
+    /// Returns a row for each column of values. The cells that named the rows become the headings.
+    pub(super) fn transposed(table: &Table, position: IntervalPosition) -> Grid {
+        let measures = measures(table);
+        let labels = &table.columns[..label_count(table)];
+        let titles = measures.iter().map(|one| title(&table.columns[one.value]));
+        let mut stub = GridColumn::new(ColumnKind::Text, titles.collect());
+        let mut span = Content::default();
+        match labels {
+            [only] if table.rows.len() > 1 => span = title(only),
+            _ => stub.head = labels.iter().map(title).collect(),
+        }
+        let columns: Vec<&Column> = measures
+            .iter()
+            .map(|one| &table.columns[one.value])
+            .collect();
+        if let Some(heading) = shared_heading(&columns).filter(|_| stub.head.is_empty())
+            && shared_unit(&columns).is_some()
+        {
+            stub.head = vec![heading];
+            stub.cells = columns.iter().map(|column| member(column)).collect();
+        }
+        let has_intervals = measures.iter().any(|one| one.interval.is_some());
+        let mut values = Vec::new();
+        for row in &table.rows {
+            let cells = measures.iter().map(|one| Content::of(&row[one.value]));
+            let column = GridColumn {
+                span: span.clone(),
+                head: row[..labels.len()].iter().map(Content::of).collect(),
+                ..GridColumn::new(ColumnKind::Number, cells.collect())
+            };
+            let interval = |one: &Measure| one.interval.map_or_default(|at| Content::of(&row[at]));
+            let intervals = has_intervals.then(|| measures.iter().map(interval).collect());
+            values.extend(column.with_intervals(intervals, position, table));
+        }
+        if shared_unit(&columns).is_none() {
+            values.iter_mut().for_each(GridColumn::centre);
+        }
+        Grid::new(vec![stub], values, measures.len())
+    }
+
+    /// A row without any interval gets no second line for its dashes.
+    fn new(labels: Vec<GridColumn>, mut values: Vec<GridColumn>, row_count: usize) -> Grid {
+        let dash = Content::of(&Cell::Unknown).in_parentheses();
+        for row in 0..row_count {
+            let mut below = values.iter().map(|column| &column.below[row]);
+            if below.all(|interval| interval.is_empty() || *interval == dash) {
+                for column in &mut values {
+                    column.below[row] = Content::default();
+                }
+            }
+        }
+        Grid {
+            labels,
+            values,
+            row_count,
+        }
+    }
+
+    pub(super) fn has_intervals_below(&self) -> bool {
+        let mut below = self.values.iter().flat_map(|column| &column.below);
+        below.any(|interval| !interval.is_empty())
+    }
+}
+
+impl GridColumn {
+    fn new(kind: ColumnKind, cells: Vec<Content>) -> GridColumn {
+        GridColumn {
+            title: Content::default(),
+            span: Content::default(),
+            head: Vec::new(),
+            narrow_head: None,
+            kind,
+            below: vec![Content::default(); cells.len()],
+            cells,
+        }
+    }
+
+    /// Numbers of different units are not compared, so they need no common decimal point.
+    fn centre(&mut self) {
+        for cell in &mut self.cells {
+            cell.digits = None;
+        }
+    }
+
+    /// Returns the column, and a second one if the intervals stand beside their values.
+    fn with_intervals(
+        mut self,
+        intervals: Option<Vec<Content>>,
+        position: IntervalPosition,
+        table: &Table,
+    ) -> Vec<GridColumn> {
+        let Some(intervals) = intervals else {
+            return vec![self];
+        };
+        if position == IntervalPosition::Beside {
+            let beside = GridColumn {
+                span: self.span.clone(),
+                head: vec![Content::plain(&interval_name(table))],
+                ..GridColumn::new(ColumnKind::Interval, intervals)
+            };
+            return vec![self, beside];
+        }
+        for (row, interval) in intervals.iter().enumerate() {
+            let has_only_dashes = interval.is_dash() && self.cells[row].is_dash();
+            if !interval.is_empty() && !has_only_dashes {
+                self.below[row] = interval.in_parentheses();
+            }
+        }
+        vec![self]
+    }
+
+    /// Breaks a heading that is wider than the cells. The unit gets its own line.
+    fn set_head(&mut self, heading: &Content, unit: &str) {
+        let needed = widest(&self.cells).max(heading.widest_word());
+        let lines = |min_width: usize| {
+            let min_width = needed.clamp(min_width, MAX_HEADING_WIDTH);
+            let width = (min_width..MAX_HEADING_WIDTH).find(|at| heading.line_count(*at) <= 2);
+            let mut lines = heading.wrapped(width.unwrap_or(MAX_HEADING_WIDTH));
+            lines.retain(|line| !line.is_empty());
+            lines.extend((!unit.is_empty()).then(|| Content::plain(unit).in_parentheses()));
+            lines
+        };
+        self.head = lines(MAX_UNBROKEN_HEADING);
+        self.narrow_head = Some(lines(1));
+    }
+}
+
+/// Returns the heading of the confidence intervals, which a user may have renamed.
+pub(super) fn interval_name(table: &Table) -> String {
+    let mut columns = table.columns.iter();
+    let own = columns.find(|column| column.is_confidence_interval);
+    let usual = Column::confidence_interval("", "");
+    own.unwrap_or(&usual).header.to_string()
+}
+
+pub(super) fn interval_count(table: &Table) -> usize {
+    let measures = measures(table);
+    measures.iter().filter_map(|one| one.interval).count()
+}
+
+/// Returns the number of leading columns that name a row. In a narrow table of texts, only the first does.
+fn label_count(table: &Table) -> usize {
+    let is_label = |column: &&Column| {
+        let is_value = matches!(column.role, Role::Value | Role::Outcome);
+        column.is_setting || (column.kind == ColumnKind::Text && !is_value)
+    };
+    match table.columns.iter().take_while(is_label).count() {
+        count if count < table.columns.len() => count,
+        all if all > MAX_TEXT_VALUES => all - 1,
+        all => usize::from(all > 1),
+    }
+}
+
+/// Pairs each column of values with its confidence intervals: the next column, or a later one that
+/// has its key with `_95`.
+fn measures(table: &Table) -> Vec<Measure> {
+    let mut measures: Vec<Measure> = Vec::new();
+    for (at, column) in table.columns.iter().enumerate().skip(label_count(table)) {
+        let is_its_value = |measure: &&mut Measure| {
+            let is_previous = column.is_confidence_interval && measure.value + 1 == at;
+            let has_its_key = column.kind == ColumnKind::Interval
+                && table.columns[measure.value].key == column.key.replace("_95", "");
+            measure.interval.is_none() && (is_previous || has_its_key)
+        };
+        match measures.iter_mut().rfind(is_its_value) {
+            Some(measure) => measure.interval = Some(at),
+            None => measures.push(Measure {
+                value: at,
+                interval: None,
+            }),
+        }
+    }
+    measures
+}
+
+fn contents(table: &Table, at: usize) -> Vec<Content> {
+    table.rows.iter().map(|row| Content::of(&row[at])).collect()
+}
+
+fn title(column: &Column) -> Content {
+    Content::words(&column.title(), column.has_numeric_header)
+}
+
+fn member(column: &Column) -> Content {
+    let name = column.group.as_ref().map(|group| &group.member);
+    Content::words(name.unwrap_or(&column.header), column.has_numeric_header)
+}
+
+fn own_column(table: &Table, at: usize) -> GridColumn {
+    let column = &table.columns[at];
+    let mut own = GridColumn::new(column.kind, contents(table, at));
+    own.title = title(column);
+    let header = Content::words(&column.header, column.has_numeric_header);
+    own.set_head(&header, column.unit);
+    own
+}
+
+/// Returns the columns of one group. Alone, a column keeps its whole heading.
+fn spanned_columns(table: &Table, neighbours: &[Measure]) -> Vec<GridColumn> {
+    let columns: Vec<&Column> = neighbours
+        .iter()
+        .map(|one| &table.columns[one.value])
+        .collect();
+    let span = shared_heading(&columns);
+    let has_one_unit = shared_unit(&columns).is_some();
+    let mut spanned = Vec::new();
+    for (measure, column) in neighbours.iter().zip(&columns) {
+        let mut own = own_column(table, measure.value);
+        if let Some(span) = &span {
+            own.span = span.clone();
+            own.set_head(&member(column), if has_one_unit { "" } else { column.unit });
+        }
+        spanned.push(own);
+    }
+    spanned
+}
+
+/// Returns the heading of several columns of one group, with their unit if they share it.
+fn shared_heading(columns: &[&Column]) -> Option<Content> {
+    let [first, _, ..] = columns else {
+        return None;
+    };
+    let heading = &first.group.as_ref()?.heading;
+    let mut groups = columns.iter().map(|column| column.group.as_ref());
+    if !groups.all(|group| group.is_some_and(|group| group.heading == *heading)) {
+        return None;
+    }
+    Some(match shared_unit(columns) {
+        None | Some("") => Content::plain(heading),
+        Some(unit) => Content::plain(&format!("{heading} ({unit})")),
+    })
+}
+
+fn shared_unit(columns: &[&Column]) -> Option<&'static str> {
+    let unit = columns.first()?.unit;
+    columns.iter().all(|one| one.unit == unit).then_some(unit)
+}

@@ -1,0 +1,274 @@
+//! Fits columns side by side into one line, and counts the lines of their rows.
+
+use std::rc::Rc;
+
+use super::content::{Content, widest};
+use super::grid::GridColumn;
+use super::row_headings::{self, RowHeadings};
+use crate::report::document::ColumnKind;
+
+/// The characters between two columns.
+const GAP: usize = 2;
+
+/// Text wraps to no less than this width.
+const MIN_WRAPPED_WIDTH: usize = 12;
+
+/// Any text can wrap to this width, however many lines and broken words that takes.
+const MAX_NEEDED_WIDTH: usize = 26;
+
+/// Shorter text wraps into at most about this many lines.
+const MAX_CELL_LINES: usize = 3;
+
+/// The width at which a line above rows wraps, if the columns are narrower.
+const MIN_ROW_HEADING_WIDTH: usize = 60;
+
+/// The space between groups of rows, in lines.
+const SPACE: f64 = 0.4;
+
+/// The rules of a tabular, and the space above it, in lines.
+const RULES: f64 = 1.5;
+
+/// The number of rows above which groups of rows are separated by space.
+const MAX_ROWS_WITHOUT_SPACE: usize = 6;
+
+#[derive(Clone)]
+pub(super) struct SizedColumn<'a> {
+    pub(super) column: &'a GridColumn,
+    pub(super) width: usize,
+    /// The width with the narrow heading.
+    unwrapped_width: usize,
+    /// The width to which its text can wrap.
+    min_width: usize,
+}
+
+/// One tabular: the labels, and some or all columns of values.
+pub(super) struct Panel<'a> {
+    pub(super) columns: Vec<SizedColumn<'a>>,
+    label_count: usize,
+    /// The characters of a line.
+    line_width: usize,
+    pub(super) headings: Rc<RowHeadings>,
+    /// The lines of each row, without its heading.
+    pub(super) row_lines: Vec<usize>,
+    is_wrapped: bool,
+    /// Whether a third of the rows take several lines. Space then separates all rows.
+    has_tall_rows: bool,
+    /// Whether some rows share their first label, and the table is long enough to show that by space.
+    has_groups: bool,
+}
+
+/// The widest parts of a column's numbers, which are aligned at their decimal points.
+pub(super) struct NumberFormat {
+    pub(super) has_sign: bool,
+    pub(super) whole_digits: usize,
+    pub(super) decimals: usize,
+    /// The widest symbols after a number, and their count.
+    pub(super) symbols: (usize, String),
+}
+
+impl GridColumn {
+    /// Returns `None` if the column has no numbers to align.
+    pub(super) fn number_format(&self) -> Option<NumberFormat> {
+        if self.kind != ColumnKind::Number {
+            return None;
+        }
+        let numbers = self.cells.iter().filter_map(|cell| cell.digits.as_deref());
+        let parts = numbers.clone().map(|number| {
+            let unsigned = number.trim_start_matches('-');
+            unsigned.split_once('.').unwrap_or((unsigned, ""))
+        });
+        let marks = self.cells.iter().filter(|cell| cell.digits.is_some());
+        Some(NumberFormat {
+            has_sign: numbers.clone().any(|number| number.starts_with('-')),
+            whole_digits: parts.clone().map(|(whole, _)| whole.len()).max()?,
+            decimals: parts.map(|(_, decimals)| decimals.len()).max()?,
+            symbols: marks
+                .map(|cell| (cell.symbol_count, cell.symbols.clone()))
+                .max()?,
+        })
+    }
+}
+
+impl NumberFormat {
+    fn width(&self) -> usize {
+        let separators = (self.whole_digits - 1) / 3 + usize::from(self.decimals > 0);
+        let signs = 2 * usize::from(self.has_sign) + self.symbols.0;
+        self.whole_digits + self.decimals + separators.div_ceil(2) + signs
+    }
+}
+
+impl<'a> SizedColumn<'a> {
+    pub(super) fn new(column: &'a GridColumn) -> Self {
+        let aligned = column.number_format().map_or(0, |format| format.width());
+        let values = column.cells.iter().filter(|cell| cell.is_value);
+        let narrow_head = column.narrow_head.as_ref().unwrap_or(&column.head);
+        let fixed = widest(values.chain(narrow_head).chain(&column.below)).max(aligned);
+        let cells = widest(&column.cells);
+        let words = column.cells.iter().map(Content::widest_word).max();
+        let wrapped = (cells / MAX_CELL_LINES)
+            .max(words.unwrap_or(0))
+            .clamp(MIN_WRAPPED_WIDTH, MAX_NEEDED_WIDTH);
+        SizedColumn {
+            column,
+            width: cells.max(fixed).max(widest(&column.head)),
+            unwrapped_width: cells.max(fixed),
+            min_width: cells.min(wrapped).max(fixed),
+        }
+    }
+
+    /// Returns the lines of the heading that fits its width.
+    pub(super) fn head(&self) -> &'a [Content] {
+        match &self.column.narrow_head {
+            Some(narrow) if widest(&self.column.head) > self.width => narrow,
+            _ => &self.column.head,
+        }
+    }
+
+    pub(super) fn shares_span(&self, next: &Self) -> bool {
+        !self.column.span.is_empty() && self.column.span == next.column.span
+    }
+
+    pub(super) fn interval_below(&self, row: usize) -> Option<&'a Content> {
+        Some(&self.column.below[row]).filter(|interval| !interval.is_empty())
+    }
+
+    fn line_count(&self, row: usize) -> usize {
+        self.column.cells[row].line_count(self.width)
+            + usize::from(self.interval_below(row).is_some())
+    }
+}
+
+/// Groups the columns by their spanning headings. A column without one is alone.
+pub(super) fn spans<'c, 'a>(
+    columns: &'c [SizedColumn<'a>],
+) -> impl Iterator<Item = &'c [SizedColumn<'a>]> {
+    columns.chunk_by(SizedColumn::shares_span)
+}
+
+fn total_width(columns: &[SizedColumn<'_>], width: fn(&SizedColumn<'_>) -> usize) -> usize {
+    let span_width = |span: &[SizedColumn<'_>]| {
+        let columns: usize = span.iter().map(|column| width(column) + GAP).sum();
+        columns.max(span[0].column.span.width() + GAP)
+    };
+    let total: usize = spans(columns).map(span_width).sum();
+    total.saturating_sub(GAP)
+}
+
+/// Returns the width of the columns if all their text wraps.
+pub(super) fn min_width(columns: &[SizedColumn<'_>]) -> usize {
+    total_width(columns, |column| column.min_width)
+}
+
+impl<'a> Panel<'a> {
+    /// Narrows the headings, and then the widest text, until the columns fit a line.
+    pub(super) fn new(
+        labels: Vec<SizedColumn<'a>>,
+        values: Vec<SizedColumn<'a>>,
+        headings: Rc<RowHeadings>,
+        row_count: usize,
+        line_width: usize,
+    ) -> Self {
+        let label_count = labels.len();
+        let mut columns = [labels, values].concat();
+        if total_width(&columns, |column| column.width) > line_width {
+            for column in &mut columns {
+                column.width = column.unwrapped_width.min(line_width).max(column.min_width);
+            }
+        }
+        while total_width(&columns, |column| column.width) > line_width {
+            let wrapping = columns.iter_mut().filter(|one| one.width > one.min_width);
+            let Some(widest) = wrapping.max_by_key(|one| one.width) else {
+                break;
+            };
+            widest.width -= 1;
+        }
+        let lines = |row| columns.iter().map(|one| one.line_count(row)).max();
+        let row_lines: Vec<usize> = (0..row_count).map(|row| lines(row).unwrap_or(1)).collect();
+        let has_groups = label_count > 1
+            && row_count > MAX_ROWS_WITHOUT_SPACE
+            && (columns[0].column.cells.windows(2)).any(|pair| pair[0].text == pair[1].text);
+        Panel {
+            is_wrapped: (columns.iter()).any(|one| one.width < one.unwrapped_width),
+            has_tall_rows: 3 * row_lines.iter().filter(|lines| **lines > 1).count() >= row_count,
+            has_groups,
+            columns,
+            label_count,
+            line_width,
+            headings,
+            row_lines,
+        }
+    }
+
+    fn width(&self) -> usize {
+        total_width(&self.columns, |column| column.width)
+    }
+
+    /// Returns the characters by which it is wider than a line.
+    pub(super) fn excess(&self) -> usize {
+        self.width().saturating_sub(self.line_width)
+    }
+
+    pub(super) fn fits_unwrapped(&self) -> bool {
+        !self.is_wrapped && self.excess() == 0
+    }
+
+    /// Breaks the parts of a line above rows.
+    pub(super) fn heading_lines(&self, parts: &[Content]) -> Vec<Content> {
+        let width = self.width().clamp(MIN_ROW_HEADING_WIDTH, self.line_width);
+        row_headings::lines(parts, width)
+    }
+
+    /// Returns the number of lines of the columns' own headings, and the index of the line that has
+    /// the spanning ones.
+    pub(super) fn head_lines(&self) -> (usize, Option<usize>) {
+        let tallest = self.columns.iter().map(|one| one.head().len()).max();
+        let spanned = (self.columns.iter()).filter(|one| !one.column.span.is_empty());
+        let spanned = spanned.map(|one| one.head().len() + 1).max();
+        let count = tallest.max(spanned).unwrap_or(0);
+        (count, spanned.map(|lines| count - lines))
+    }
+
+    /// Returns the number of leading labels that repeat the row above. The last label never does.
+    pub(super) fn repeated_labels(&self, row: usize) -> usize {
+        if row == 0 || self.headings.changes_at(row) {
+            return 0;
+        }
+        let labels = self.columns[..self.label_count.saturating_sub(1)].iter();
+        let cells = labels.map(|label| &label.column.cells);
+        cells
+            .take_while(|cells| cells[row] == cells[row - 1] && cells[row].symbols.is_empty())
+            .count()
+    }
+
+    pub(super) fn begins_group(&self, row: usize) -> bool {
+        if row == 0 || !self.headings.by_row.is_empty() {
+            return row == 0 || self.headings.changes_at(row);
+        }
+        let first = self.columns.first().map(|first| &first.column.cells);
+        self.has_groups && first.is_some_and(|cells| cells[row].text != cells[row - 1].text)
+    }
+
+    pub(super) fn has_space_above(&self, row: usize) -> bool {
+        self.has_tall_rows || self.begins_group(row)
+    }
+
+    /// Returns the lines of the head and the rules.
+    pub(super) fn frame_lines(&self) -> f64 {
+        let legend = self.heading_lines(&self.headings.legend);
+        (self.head_lines().0 + legend.len()) as f64 + RULES
+    }
+
+    /// Returns the lines of a row with its heading. The first row of a tabular repeats its heading.
+    pub(super) fn lines_of_row(&self, row: usize, is_first: bool) -> f64 {
+        let heading = self.headings.by_row.get(row);
+        let heading = heading.filter(|_| is_first || self.headings.changes_at(row));
+        let heading = heading.map_or(0, |parts| self.heading_lines(parts).len());
+        let has_space = !is_first && self.has_space_above(row);
+        (heading + self.row_lines[row]) as f64 + if has_space { SPACE } else { 0.0 }
+    }
+
+    pub(super) fn lines(&self) -> f64 {
+        let rows = (0..self.row_lines.len()).map(|row| self.lines_of_row(row, row == 0));
+        self.frame_lines() + rows.sum::<f64>()
+    }
+}

@@ -1,0 +1,108 @@
+//! Turns the labels of rows into lines above these rows, where they need no column.
+
+use super::content::Content;
+use super::grid::GridColumn;
+use crate::lists::grouped_by;
+use crate::report::document::UNKNOWN;
+
+/// A line with more labels names only those that differ from the most common value.
+const MAX_LISTED_LABELS: usize = 4;
+
+/// Each heading is a list of parts.
+#[derive(Default)]
+pub(super) struct RowHeadings {
+    /// Says in the table's head what the lines hold.
+    pub(super) legend: Vec<Content>,
+    /// The heading of each row. Without any, the list is empty.
+    pub(super) by_row: Vec<Vec<Content>>,
+}
+
+impl RowHeadings {
+    pub(super) fn new(labels: &[&GridColumn], row_count: usize) -> RowHeadings {
+        match labels.len() {
+            0 => RowHeadings::default(),
+            1..=MAX_LISTED_LABELS => RowHeadings::listed(labels, row_count),
+            _ => RowHeadings::differences(labels, row_count),
+        }
+    }
+
+    /// A number alone would say nothing, so it gets the name of its column.
+    fn listed(labels: &[&GridColumn], row_count: usize) -> RowHeadings {
+        let heading = |row: usize| {
+            let known = labels.iter().filter(|label| !label.cells[row].is_dash());
+            let parts = known.map(|label| match &label.cells[row] {
+                cell if cell.is_numeral() => named(label, cell),
+                cell => cell.clone(),
+            });
+            or_dash(parts.collect())
+        };
+        RowHeadings {
+            legend: labels.iter().map(|label| label.title.clone()).collect(),
+            by_row: (0..row_count).map(heading).collect(),
+        }
+    }
+
+    fn differences(labels: &[&GridColumn], row_count: usize) -> RowHeadings {
+        let mut legend = Vec::new();
+        let mut by_row = vec![Vec::new(); row_count];
+        for (nth, label) in labels.iter().enumerate() {
+            let unmarked = label.cells.iter().filter(|cell| cell.symbols.is_empty());
+            let equal = grouped_by(unmarked, |cell| cell.text.clone());
+            let usual = equal.iter().max_by_key(|cells| cells.len());
+            // The first label, and one that no two rows share, has no usual value.
+            let usual = usual.filter(|cells| cells.len() > 1 && nth > 0);
+            let usual = usual.map(|cells| cells[0]);
+            legend.extend(usual.map(|cell| named(label, cell)));
+            for (heading, cell) in by_row.iter_mut().zip(&label.cells) {
+                if usual != Some(cell) {
+                    heading.push(named(label, cell));
+                }
+            }
+        }
+        if let Some(first) = legend.first_mut() {
+            *first = Content::plain("Unless stated").then(", ", first);
+        }
+        RowHeadings { legend, by_row }
+    }
+
+    /// Whether a row has another heading than the one before it.
+    pub(super) fn changes_at(&self, row: usize) -> bool {
+        !self.by_row.is_empty() && (row == 0 || self.by_row[row] != self.by_row[row - 1])
+    }
+}
+
+fn named(label: &GridColumn, cell: &Content) -> Content {
+    label.title.then(": ", cell)
+}
+
+/// Without a line of its own, a row would seem to belong to the heading above.
+fn or_dash(parts: Vec<Content>) -> Vec<Content> {
+    if parts.is_empty() {
+        return vec![Content::plain(UNKNOWN)];
+    }
+    parts
+}
+
+/// Joins the parts of a heading to lines of at most `max_width`. A short part is not broken.
+pub(super) fn lines(parts: &[Content], max_width: usize) -> Vec<Content> {
+    let mut lines: Vec<Content> = Vec::new();
+    for (nth, part) in parts.iter().enumerate() {
+        let mut pieces = if part.width() > max_width / 2 {
+            part.word_by_word(max_width)
+        } else {
+            vec![part.clone()]
+        };
+        if let Some(last) = pieces.last_mut().filter(|_| nth + 1 < parts.len()) {
+            *last = last.then(";", &Content::default());
+        }
+        for piece in pieces {
+            match lines.last_mut() {
+                Some(line) if line.width() + piece.width() < max_width => {
+                    *line = line.then(" ", &piece);
+                }
+                _ => lines.push(piece),
+            }
+        }
+    }
+    lines
+}

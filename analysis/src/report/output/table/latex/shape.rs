@@ -1,0 +1,168 @@
+//! Chooses the shape of a table by counting characters.
+//!
+//! A plain table that fits keeps its form. Any other gets the shape with the fewest panels, and of
+//! these the one with the fewest lines. The shapes differ in:
+//!
+//! - whether confidence intervals stand beside or below their values,
+//! - how many labels become lines above their rows,
+//! - whether the metrics become rows.
+//!
+//! In each shape, text wraps as far as necessary. If that is not enough, the columns are split into
+//! panels, which repeat the labels.
+
+use std::cmp::Reverse;
+use std::rc::Rc;
+
+use super::floats::MAX_LINES;
+use super::grid::{Grid, GridColumn, IntervalPosition, interval_count};
+use super::panel::{Panel, SizedColumn, min_width};
+use super::row_headings::RowHeadings;
+use crate::report::document::{ColumnKind, Table};
+
+/// A table with more rows is not transposed.
+const MAX_TRANSPOSED_ROWS: usize = 5;
+
+/// A table of one row and more columns is transposed, even if it fits.
+const MAX_COLUMNS_OF_ONE_ROW: usize = 6;
+
+/// Lines above rows are harder to scan than columns, so each line of such a shape counts this much.
+const ROW_HEADING_COST: f64 = 1.3;
+
+pub(super) struct Shape<'a> {
+    pub(super) grid: &'a Grid,
+    pub(super) panels: Vec<Panel<'a>>,
+}
+
+/// Returns the arrangements that a table may have, the preferred one first.
+pub(super) fn grids(table: &Table) -> Vec<Grid> {
+    use IntervalPosition::{Below, Beside};
+    let positions: &[IntervalPosition] = match interval_count(table) {
+        0 => &[Beside],
+        1 => &[Beside, Below],
+        _ => &[Below, Beside],
+    };
+    let upright = positions.iter().map(|at| Grid::upright(table, *at));
+    let mut grids: Vec<Grid> = upright.collect();
+    match table.rows.len() {
+        _ if table.has_metric_rows => {}
+        1 if table.columns.len() > MAX_COLUMNS_OF_ONE_ROW => {
+            grids.insert(0, Grid::transposed(table, Beside));
+        }
+        1..=MAX_TRANSPOSED_ROWS => grids.push(Grid::transposed(table, Below)),
+        _ => {}
+    }
+    grids
+}
+
+impl<'a> Shape<'a> {
+    pub(super) fn choose(grids: &'a [Grid], line_width: usize) -> Shape<'a> {
+        let mut best = Shape::new(&grids[0], 0, line_width);
+        if matches!(&best.panels[..], [only] if only.fits_unwrapped() && only.lines() <= MAX_LINES)
+        {
+            return best;
+        }
+        for grid in grids {
+            for moved_labels in 0..=grid.labels.len() {
+                let shape = Shape::new(grid, moved_labels, line_width);
+                if shape.cost() < best.cost() {
+                    best = shape;
+                }
+            }
+        }
+        best
+    }
+
+    /// The first label becomes a line above its rows, and then the widest ones, up to `moved_labels`.
+    fn new(grid: &'a Grid, moved_labels: usize, line_width: usize) -> Shape<'a> {
+        let labels: Vec<SizedColumn<'a>> = grid.labels.iter().map(SizedColumn::new).collect();
+        let mut order: Vec<usize> = (0..labels.len()).collect();
+        order.sort_by_key(|at| (*at > 0, Reverse(labels[*at].width)));
+        let (moved, kept): (Vec<usize>, Vec<usize>) =
+            (0..labels.len()).partition(|at| order[..moved_labels].contains(at));
+        let moved: Vec<&GridColumn> = moved.iter().map(|at| &grid.labels[*at]).collect();
+        let kept: Vec<SizedColumn<'a>> = kept.iter().map(|at| labels[*at].clone()).collect();
+        let headings = Rc::new(RowHeadings::new(&moved, grid.row_count));
+        let values: Vec<SizedColumn<'a>> = grid.values.iter().map(SizedColumn::new).collect();
+        let panel = |values| {
+            Panel::new(
+                kept.clone(),
+                values,
+                Rc::clone(&headings),
+                grid.row_count,
+                line_width,
+            )
+        };
+        Shape {
+            grid,
+            panels: split_evenly(&kept, &values, line_width)
+                .into_iter()
+                .map(panel)
+                .collect(),
+        }
+    }
+
+    fn cost(&self) -> (usize, usize, f64) {
+        let excess = self.panels.iter().map(Panel::excess).max().unwrap_or(0);
+        let weighted_lines = |panel: &Panel<'_>| match panel.headings.by_row[..] {
+            [] => panel.lines(),
+            _ => panel.lines() * ROW_HEADING_COST,
+        };
+        let lines = self.panels.iter().map(weighted_lines).sum();
+        (excess, self.panels.len(), lines)
+    }
+}
+
+/// Divides the values among as few panels as possible, which are about equally wide.
+fn split_evenly<'a>(
+    labels: &[SizedColumn<'a>],
+    values: &[SizedColumn<'a>],
+    line_width: usize,
+) -> Vec<Vec<SizedColumn<'a>>> {
+    let units = units(labels, values, line_width);
+    let mut parts = split(labels, &units, line_width);
+    if parts.len() > 1 {
+        for max_width in (0..line_width).rev() {
+            match split(labels, &units, max_width) {
+                narrower if narrower.len() == parts.len() => parts = narrower,
+                _ => break,
+            }
+        }
+    }
+    parts
+}
+
+/// Returns the columns that stay together: an interval with the column before it, and a group if it fits
+/// a panel.
+fn units<'v, 'a>(
+    labels: &[SizedColumn<'a>],
+    values: &'v [SizedColumn<'a>],
+    line_width: usize,
+) -> Vec<&'v [SizedColumn<'a>]> {
+    let is_interval = |next: &SizedColumn<'_>| next.column.kind == ColumnKind::Interval;
+    let mut units = Vec::new();
+    for group in values.chunk_by(|one, next| one.shares_span(next) || is_interval(next)) {
+        if min_width(&[labels, group].concat()) <= line_width {
+            units.push(group);
+        } else {
+            units.extend(group.chunk_by(|_, next| is_interval(next)));
+        }
+    }
+    units
+}
+
+fn split<'a>(
+    labels: &[SizedColumn<'a>],
+    units: &[&[SizedColumn<'a>]],
+    max_width: usize,
+) -> Vec<Vec<SizedColumn<'a>>> {
+    let mut parts = Vec::new();
+    let mut part = Vec::new();
+    for &unit in units {
+        if !part.is_empty() && min_width(&[labels, &part, unit].concat()) > max_width {
+            parts.push(std::mem::take(&mut part));
+        }
+        part.extend_from_slice(unit);
+    }
+    parts.push(part);
+    parts
+}

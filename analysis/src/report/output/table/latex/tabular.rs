@@ -1,0 +1,179 @@
+//! Writes some rows of a panel as a `tabular`, with the rules of booktabs.
+
+use std::fmt::Write as _;
+
+use super::content::Content;
+use super::floats::Block;
+use super::grid::GridColumn;
+use super::panel::{NumberFormat, Panel, SizedColumn, spans};
+use crate::prose::text_if;
+use crate::report::document::ColumnKind;
+
+enum Align {
+    Left,
+    Centre,
+    Right,
+    /// At the decimal point.
+    Point(NumberFormat),
+}
+
+impl Align {
+    fn of(column: &GridColumn) -> Align {
+        let is_count = |cell: &Content| cell.is_numeral() || cell.is_dash();
+        match (column.number_format(), column.kind) {
+            (Some(format), _) => Align::Point(format),
+            (None, ColumnKind::Number | ColumnKind::Interval) => Align::Centre,
+            (None, ColumnKind::Text) if column.cells.iter().all(is_count) => Align::Right,
+            (None, ColumnKind::Text) => Align::Left,
+        }
+    }
+
+    fn specification(&self) -> String {
+        match self {
+            Align::Left => "l".to_owned(),
+            Align::Centre => "c".to_owned(),
+            Align::Right => "r".to_owned(),
+            Align::Point(format) => {
+                let (_, symbols) = &format.symbols;
+                format!(
+                    "S[table-format={}{}.{}{}]",
+                    text_if(format.has_sign, "-"),
+                    format.whole_digits,
+                    format.decimals,
+                    braced(symbols)
+                )
+            }
+        }
+    }
+
+    /// Braces keep siunitx from reading text as a number.
+    fn cell(&self, content: &Content) -> String {
+        match (self, &content.digits) {
+            (Align::Point(_), Some(digits)) => format!("{digits}{}", braced(&content.symbols)),
+            (Align::Point(_), None) => braced(&content.with_symbols()),
+            // The symbols must not push the digits aside.
+            (Align::Right, _) if content.symbol_count == 1 => {
+                format!("{}\\rlap{{{}}}", content.latex, content.symbols)
+            }
+            _ => content.with_symbols(),
+        }
+    }
+}
+
+pub(super) fn tabular(block: &Block<'_>) -> String {
+    let panel = block.panel;
+    let aligns = panel.columns.iter().map(|one| Align::of(one.column));
+    let aligns: Vec<Align> = aligns.collect();
+    let specifications: Vec<String> = aligns.iter().map(Align::specification).collect();
+    let mut text = format!(
+        "\\begin{{tabular}}{{@{{}}{}@{{}}}}\n\\toprule\n{}",
+        specifications.join(" "),
+        head(panel)
+    );
+    for row in block.rows.clone() {
+        let is_first = row == block.rows.start;
+        if !is_first && panel.has_space_above(row) {
+            text += "\\addlinespace[.4em]\n";
+        }
+        if let Some(parts) = panel.headings.by_row.get(row)
+            && (is_first || panel.headings.changes_at(row))
+        {
+            text += &across(panel, parts);
+        }
+        let blanks = if is_first {
+            0
+        } else {
+            panel.repeated_labels(row)
+        };
+        let mut cells = vec![Vec::new(); blanks];
+        let columns = panel.columns.iter().zip(&aligns).skip(blanks);
+        cells.extend(columns.map(|(column, align)| cell_lines(column, align, row)));
+        for nth in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
+            text += &line(
+                cells
+                    .iter()
+                    .map(|cell| cell.get(nth).cloned().unwrap_or_default()),
+            );
+        }
+    }
+    text + "\\bottomrule\n\\end{tabular}"
+}
+
+/// Returns the lines of a cell: its text, and then its interval.
+fn cell_lines(sized: &SizedColumn<'_>, align: &Align, row: usize) -> Vec<String> {
+    let lines = sized.column.cells[row].wrapped(sized.width);
+    let lines = lines.iter().map(|line| align.cell(line));
+    let interval = sized.interval_below(row);
+    let interval = interval.map(|ends| format!("{{\\footnotesize{}}}", ends.with_symbols()));
+    lines.chain(interval).collect()
+}
+
+/// Returns the headings, which are aligned at their last lines.
+fn head(panel: &Panel<'_>) -> String {
+    let (count, line_of_spans) = panel.head_lines();
+    let mut text = across(panel, &panel.headings.legend);
+    for nth in 0..count {
+        let own = |sized: &SizedColumn<'_>| {
+            let lines = sized.head();
+            let at = (nth + lines.len()).checked_sub(count);
+            at.map_or_default(|at| braced(&lines[at].with_symbols()))
+        };
+        if line_of_spans == Some(nth) {
+            text += &spanning_line(panel, own);
+        } else {
+            text += &line(panel.columns.iter().map(own));
+        }
+    }
+    text_if(!text.is_empty(), format!("{text}\\midrule\n"))
+}
+
+/// Returns the spanning headings and their rules. Other columns have their `own` text.
+fn spanning_line(panel: &Panel<'_>, own: impl Fn(&SizedColumn<'_>) -> String) -> String {
+    let mut cells = Vec::new();
+    let mut rules = String::new();
+    let mut last = 0;
+    for span in spans(&panel.columns) {
+        let first = last + 1;
+        last += span.len();
+        let heading = &span[0].column.span;
+        if heading.is_empty() {
+            cells.push(own(&span[0]));
+            continue;
+        }
+        // The outer columns have no padding at the table's edges.
+        let (left_edge, left_trim) = if first == 1 { ("@{}", "") } else { ("", "l") };
+        let is_at_end = last == panel.columns.len();
+        let (right_edge, right_trim) = if is_at_end { ("@{}", "") } else { ("", "r") };
+        cells.push(format!(
+            "\\multicolumn{{{}}}{{{left_edge}c{right_edge}}}{{{}}}",
+            span.len(),
+            heading.latex
+        ));
+        let _ = write!(
+            rules,
+            "\\cmidrule({left_trim}{right_trim}){{{first}-{last}}}"
+        );
+    }
+    line(cells.into_iter()) + &rules + "\n"
+}
+
+/// Returns italic lines across all columns.
+fn across(panel: &Panel<'_>, parts: &[Content]) -> String {
+    let italic = |content: &Content| {
+        format!(
+            "\\multicolumn{{{}}}{{@{{}}l@{{}}}}{{\\TelegraftItalic {}}} \\\\\n",
+            panel.columns.len(),
+            content.with_symbols()
+        )
+    };
+    panel.heading_lines(parts).iter().map(italic).collect()
+}
+
+fn braced(latex: &str) -> String {
+    text_if(!latex.is_empty(), format!("{{{latex}}}"))
+}
+
+fn line(cells: impl Iterator<Item = String>) -> String {
+    let cells: Vec<String> = cells.collect();
+    format!("{} \\\\\n", cells.join(" & "))
+}
