@@ -28,8 +28,7 @@ mod tests;
 use std::fmt::Write as _;
 
 use crate::prose::{capitalized, text_if};
-use crate::report::document::{Table, Text};
-use crate::report::wording::audit::Audit;
+use crate::report::document::Table;
 use floats::Block;
 use grid::Grid;
 use notes::Notes;
@@ -91,16 +90,6 @@ impl Table {
         ))
     }
 
-    /// Replaces the column of the audits by a note, if all of them passed.
-    fn take_passed_audits(&mut self) -> Option<Text> {
-        let at = self.position("audit")?;
-        if self.rows.iter().any(|row| row[at] != Audit::Ok.cell()) {
-            return None;
-        }
-        self.remove_column(at);
-        Some(Text::plain("Every audit passed."))
-    }
-
     /// A second table of this name in a document gets the label `tab:NAME-2`. A macro counts them,
     /// because `\includeonly` restores each counter, even an undefined one.
     fn caption_with_label(&self) -> String {
@@ -119,21 +108,16 @@ impl Table {
 struct Writer {
     table: Table,
     notes: Notes,
-    /// The note that replaces a constant column.
-    constant: Option<Text>,
     grids: Vec<Grid>,
 }
 
 impl Writer {
     fn new(table: &Table) -> Writer {
-        let mut table = table.with_row_marks();
-        let notes = Notes::new(&table);
-        let constant = table.take_passed_audits();
+        let table = table.with_row_marks();
         Writer {
             grids: shape::grids(&table),
+            notes: Notes::new(&table),
             table,
-            notes,
-            constant,
         }
     }
 
@@ -169,7 +153,7 @@ impl Writer {
                 measured_box(blocks, is_long)
             );
             if nth + 1 == floats.len() {
-                text += &self.notes.below(&intervals, self.constant.as_slice());
+                text += &self.notes.below(&intervals, &[]);
             }
             text += "\\end{\\TelegraftFloat}%\n";
         }

@@ -10,6 +10,9 @@ use crate::report::document::ColumnKind;
 /// The characters between two columns.
 const GAP: usize = 2;
 
+/// Text that must wrap leaves this much of the line free, so that the table needs no scaling.
+const WRAPPING_MARGIN: usize = 5;
+
 /// Text wraps to no less than this width.
 const MIN_WRAPPED_WIDTH: usize = 12;
 
@@ -145,6 +148,14 @@ pub(super) fn spans<'c, 'a>(
     columns.chunk_by(SizedColumn::shares_span)
 }
 
+/// Returns the width that each column needs if their spanning heading is wider than they are. TeX would
+/// give all the rest to the last one.
+pub(super) fn width_below_heading(span: &[SizedColumn<'_>]) -> Option<usize> {
+    let columns: usize = span.iter().map(|column| column.width + GAP).sum();
+    let heading = span[0].column.span.width() + GAP;
+    (heading > columns).then(|| heading.div_ceil(span.len()) - GAP)
+}
+
 fn total_width(columns: &[SizedColumn<'_>], width: fn(&SizedColumn<'_>) -> usize) -> usize {
     let span_width = |span: &[SizedColumn<'_>]| {
         let columns: usize = span.iter().map(|column| width(column) + GAP).sum();
@@ -157,6 +168,17 @@ fn total_width(columns: &[SizedColumn<'_>], width: fn(&SizedColumn<'_>) -> usize
 /// Returns the width of the columns if all their text wraps.
 pub(super) fn min_width(columns: &[SizedColumn<'_>]) -> usize {
     total_width(columns, |column| column.min_width)
+}
+
+/// Narrows the widest text until the columns have `max_width`, or none can wrap further.
+fn wrap_text(columns: &mut [SizedColumn<'_>], max_width: usize) {
+    while total_width(columns, |column| column.width) > max_width {
+        let wrapping = columns.iter_mut().filter(|one| one.width > one.min_width);
+        let Some(widest) = wrapping.max_by_key(|one| one.width) else {
+            return;
+        };
+        widest.width -= 1;
+    }
 }
 
 impl<'a> Panel<'a> {
@@ -175,12 +197,8 @@ impl<'a> Panel<'a> {
                 column.width = column.unwrapped_width.min(line_width).max(column.min_width);
             }
         }
-        while total_width(&columns, |column| column.width) > line_width {
-            let wrapping = columns.iter_mut().filter(|one| one.width > one.min_width);
-            let Some(widest) = wrapping.max_by_key(|one| one.width) else {
-                break;
-            };
-            widest.width -= 1;
+        if total_width(&columns, |column| column.width) > line_width {
+            wrap_text(&mut columns, line_width - WRAPPING_MARGIN);
         }
         let lines = |row| columns.iter().map(|one| one.line_count(row)).max();
         let row_lines: Vec<usize> = (0..row_count).map(|row| lines(row).unwrap_or(1)).collect();

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::content::Content;
 use super::floats::Block;
 use super::grid::GridColumn;
-use super::panel::{NumberFormat, Panel, SizedColumn, spans};
+use super::panel::{NumberFormat, Panel, SizedColumn, spans, width_below_heading};
 use crate::prose::text_if;
 use crate::report::document::ColumnKind;
 
@@ -120,9 +120,20 @@ fn head(panel: &Panel<'_>) -> String {
         };
         if line_of_spans == Some(nth) {
             text += &spanning_line(panel, own);
-        } else {
-            text += &line(panel.columns.iter().map(own));
+            continue;
         }
+        let mut cells = Vec::new();
+        for span in spans(&panel.columns) {
+            let needed = width_below_heading(span);
+            // A digit is half an em wide.
+            cells.extend(span.iter().map(|sized| match needed {
+                Some(width) if width > sized.width => {
+                    format!("{{\\makebox[{}em]{{{}}}}}", width as f64 / 2.0, own(sized))
+                }
+                _ => own(sized),
+            }));
+        }
+        text += &line(cells.into_iter());
     }
     text_if(!text.is_empty(), format!("{text}\\midrule\n"))
 }

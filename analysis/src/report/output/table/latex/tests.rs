@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::number::Number;
-use crate::report::document::{Cell, Column, ColumnGroup};
+use crate::report::document::{Cell, Column, ColumnGroup, Text};
 
 fn count(text: &str, part: &str) -> usize {
     text.matches(part).count()
