@@ -27,6 +27,9 @@ Examples:
     telegraft table results/a --rows replicas --where workload=write-heavy \\
       --relative-to replicas=1 --format csv
 
+  Show a row for each metric, and a column for each cluster size:
+    telegraft table results/a --rows metric --cols replicas
+
   Show the latency of each operation:
     telegraft table results/a --rows op --metric mean,p50,p99.9 --no-ci
 
@@ -54,6 +57,8 @@ const FORMAT_ADVICE: &str = "choose text, csv, markdown, latex or json";
 #[command(after_help = SETTINGS_HELP, after_long_help = format!("{SETTINGS_HELP}\n\n{EXAMPLES}"))]
 pub(crate) struct Args {
     /// Settings that name the rows [default: all that vary].
+    ///
+    /// `metric` gives each metric a row, except in CSV and JSON.
     #[arg(long, value_name = "SETTING,…", value_delimiter = ',', help_heading = LAYOUT)]
     rows: Vec<String>,
     /// Settings whose values get their own columns.
@@ -77,7 +82,7 @@ pub(crate) struct Args {
     rename: Vec<Rename>,
     /// File to write: .txt, .csv, .md, .tex or .json [default: stdout].
     ///
-    /// LaTeX needs the packages array, booktabs and siunitx, and for a wide table graphicx and rotating.
+    /// LaTeX needs the packages array, booktabs, graphicx and siunitx.
     #[arg(long, value_name = "FILE", help_heading = heading::OUTPUT)]
     out: Option<PathBuf>,
     /// Also write the cells to this .tex file, for \TelegraftValue.

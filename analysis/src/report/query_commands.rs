@@ -76,19 +76,32 @@ impl Query {
         let Some(name) = values_name else {
             return Ok((output, None));
         };
-        // The cells of CSV and JSON have no marks.
-        let table = if layout.format.is_machine_readable() {
-            let for_readers = TableLayout {
-                format: TableFormat::Text,
-                ..layout.clone()
-            };
-            self.rendered_table(&for_readers, max_width)?.0
+        // The cells of CSV and JSON have no marks, but the keys follow their rows and columns.
+        let table = if layout.format.is_machine_readable() || table.has_metric_rows {
+            self.table_for_keys(layout)?
         } else {
             table
         };
         let (values, warning) = own_table_file(&table, &table::latex_name(name));
         output.messages.extend(warning);
         Ok((output, Some(values)))
+    }
+
+    /// Returns the table for readers, with its metrics in the columns.
+    fn table_for_keys(&self, layout: &TableLayout) -> Result<Table, QueryError> {
+        let needs = Needs {
+            settings: [&layout.rows[..], &layout.cols].concat(),
+            ..Needs::default()
+        };
+        self.select(needs, |selection| {
+            let layout = TableLayout {
+                format: TableFormat::Text,
+                // A renamed heading may exist only with the metrics in the rows.
+                renames: Vec::new(),
+                ..layout.with_metric_columns(&selection)
+            };
+            Ok(table::build_with_messages(selection, &layout)?.0)
+        })
     }
 
     fn rendered_table(

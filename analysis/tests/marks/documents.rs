@@ -72,7 +72,7 @@ fn a_quoted_percentile_from_too_few_samples_gets_a_warning() {
 }
 
 #[test]
-fn a_small_latex_table_with_a_mark_fits_a_column() {
+fn a_latex_table_marks_a_whole_row_once_and_keeps_its_intervals() {
     let dir = tempfile::tempdir().unwrap();
     let variants = [1, 3, 5].map(|replicas| -> Variant {
         Box::new(move |row| {
@@ -89,10 +89,8 @@ fn a_small_latex_table_with_a_mark_fits_a_column() {
         ..TableLayout::default()
     };
     let latex = String::from_utf8(query(dir.path()).table(&layout).unwrap().bytes).unwrap();
-    assert!(latex.contains("\\begin{table}"), "{latex}");
-    let marked_row = latex.lines().find(|line| line.starts_with("5 &")).unwrap();
-    assert_eq!(marked_row.matches("\\dagger").count(), 3, "{latex}");
-    assert!(marked_row.contains("\\num{2750}"), "{latex}");
+    let marked_row = latex.lines().find(|line| line.starts_with('5')).unwrap();
+    assert_eq!(marked_row, r"5{$^{\dagger}$} & 2750 & 10.3 & 10.6 \\");
     // Each of the three rows has three confidence intervals.
-    assert_eq!(latex.matches("{[}\\num").count(), 9, "{latex}");
+    assert_eq!(latex.matches("}--\\num").count(), 9, "{latex}");
 }

@@ -518,7 +518,7 @@ fn the_json_of_a_comparison_has_its_notes() {
 }
 
 #[test]
-fn a_transposed_latex_table_keeps_its_notes() {
+fn a_latex_table_of_ratios_keeps_its_notes() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [3, 5].map(|replicas| {
         let path = results(
@@ -532,6 +532,6 @@ fn a_transposed_latex_table_keeps_its_notes() {
     let out = dir.path().join("report");
     report::write_all(&paths, &out).unwrap();
     let latex = fs::read_to_string(out.join("tables/replicas.tex")).unwrap();
-    assert!(latex.contains("\np99 ratio & "), "{latex}");
+    assert!(latex.contains("{throughput} & {p50} & {p99}"), "{latex}");
     assert!(STEAL.is_in(&latex), "{latex}");
 }

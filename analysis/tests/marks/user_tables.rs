@@ -276,7 +276,11 @@ fn a_saved_table_or_plot_has_the_mark_and_its_reason_only_if_it_shows_that_row()
     assert!(marked[0].contains("512") && marked[0].contains("⚠ 7,180"));
     assert!(marked[1].contains("is 31% in the worst run: 512 clients."));
     let latex = saved_table(&query(&path), TableFormat::Latex);
-    assert!(latex.contains("dagger") && latex.contains("in the worst run"));
+    let (rows, notes) = latex.split_once("\\bottomrule").unwrap();
+    assert!(
+        rows.contains("$^{") && notes.contains("in the worst run"),
+        "{latex}"
+    );
     let plot = saved_plot(&query(&path));
     assert!(
         plot.contains('†') && plot.contains("is 31% in the worst run"),

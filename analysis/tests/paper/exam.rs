@@ -97,7 +97,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_eigh
             "method",
             "Faults in elections: leader kills after the load.",
         ),
-        ("replicas-table", "read-heavy &"),
+        ("replicas-table", "read-heavy"),
         ("elections-answer", "a separate experiment under load"),
     ] {
         assert!(
@@ -106,11 +106,10 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_eigh
             generated(name)
         );
     }
-    assert!(!generated("actors-table").contains("\\begin{sidewaystable"));
     let steps = generated("replicas-table");
     // The rows with a CPU limit have neither p50 nor p99.
     for (cpus, is_omitted) in [("0.1", true), ("all", false)] {
-        let start = format!("write-heavy & {cpus} & 3 &");
+        let start = format!("{cpus} & 1 & 64 &");
         let row = steps.lines().find(|row| row.starts_with(&start)).unwrap();
         assert_eq!(row.contains("& {--} & {--} &"), is_omitted, "{row}");
     }
@@ -119,6 +118,8 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_eigh
     let method = generated("method");
     let (before, _) = method.split_once(" workloads (").unwrap();
     let (_, rows) = method.split_once("\\midrule").unwrap();
-    let rows = rows.split("\\bottomrule").next().unwrap().matches("\\\\\n");
+    let rows = rows.split("\\bottomrule").next().unwrap().lines();
+    // The further lines of a row begin with an empty cell.
+    let rows = rows.filter(|line| line.starts_with(char::is_alphabetic));
     assert!(before.ends_with(&format!(" {}", rows.count())), "{method}");
 }

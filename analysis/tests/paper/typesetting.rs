@@ -138,7 +138,6 @@ fn a_thesis_has_the_experiments_as_sections_and_refers_only_to_the_floats_that_i
         "tab:effects-delays",
     ];
     assert_eq!(events.collect::<Vec<_>>(), expected);
-    assert!(!files["sizes/table-effects.tex"].contains("sideways"));
     let labels = project.read("thesis.aux");
     assert!(labels.contains("{sec:experiment-delays}{{1.2}"), "{labels}");
 }

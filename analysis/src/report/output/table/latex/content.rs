@@ -12,6 +12,42 @@ const CODE_POINT_WIDTH: usize = 9;
 /// A parenthesis of up to this width stays on one line.
 const MAX_UNBROKEN_PARENTHESIS: usize = 18;
 
+/// The numbers in a text that go through siunitx.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) enum Numbers {
+    /// A user's words stay as they were typed.
+    #[default]
+    None,
+    /// Those with a thousands separator. A label may have a version, such as `etcd 3.5`.
+    Grouped,
+    /// Those with a thousands separator or decimals. Others may be names, such as `Xeon 6338`.
+    Punctuated,
+    All,
+}
+
+impl Numbers {
+    fn latex(self, text: &str) -> String {
+        let converted = |text: &str| latex_cell::latex(&Cell::with_numbers(text));
+        let signs: &[u8] = match self {
+            Numbers::None => return escape(text),
+            Numbers::All => return converted(text),
+            Numbers::Grouped => b",",
+            Numbers::Punctuated => b",.",
+        };
+        let is_in_number = |&[before, sign, after]: &[u8; 3]| {
+            before.is_ascii_digit() && signs.contains(&sign) && after.is_ascii_digit()
+        };
+        let latex = |word: &String| {
+            if word.as_bytes().array_windows().any(is_in_number) {
+                converted(word)
+            } else {
+                escape(word)
+            }
+        };
+        words(text).iter().map(latex).collect::<Vec<_>>().join(" ")
+    }
+}
+
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Content {
     /// What readers see, without the symbols.
@@ -23,8 +59,7 @@ pub(super) struct Content {
     /// The symbols of the marks, in LaTeX.
     pub(super) symbols: String,
     pub(super) symbol_count: usize,
-    /// Whether the numbers in the text go through siunitx. Those in a name do not.
-    has_numbers: bool,
+    numbers: Numbers,
     /// Whether it is a number or an interval, which is never broken.
     pub(super) is_value: bool,
 }
@@ -53,21 +88,33 @@ impl Content {
             digits,
             symbols: notes::symbols(cell),
             symbol_count: cell.symbols().len(),
-            has_numbers: !matches!(value, Cell::Text(_) | Cell::System(..)),
+            numbers: match value {
+                Cell::Text(_) | Cell::System(..) => Numbers::None,
+                _ => Numbers::All,
+            },
             is_value: matches!(value, Cell::Number(_) | Cell::Interval(..)),
         }
     }
 
-    pub(super) fn words(text: &str, has_numbers: bool) -> Content {
-        if has_numbers {
-            Content::of(&Cell::with_numbers(text))
-        } else {
-            Content::of(&Cell::text(text))
+    /// Like [`Content::of`], but these `numbers` of a plain text go through siunitx too.
+    pub(super) fn with_numbers(cell: &Cell, numbers: Numbers) -> Content {
+        let content = Content::of(cell);
+        if content.numbers == Numbers::All {
+            return content;
+        }
+        Content {
+            latex: numbers.latex(&content.text),
+            numbers,
+            ..content
         }
     }
 
+    pub(super) fn words(text: &str, numbers: Numbers) -> Content {
+        Content::with_numbers(&Cell::text(text), numbers)
+    }
+
     pub(super) fn plain(text: &str) -> Content {
-        Content::words(text, false)
+        Content::words(text, Numbers::None)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -135,7 +182,7 @@ impl Content {
     fn divided_into(&self, lines: &[String]) -> Vec<Content> {
         let mut lines: Vec<Content> = lines
             .iter()
-            .map(|line| Content::words(line, self.has_numbers))
+            .map(|line| Content::words(line, self.numbers))
             .collect();
         if let Some(last) = lines.last_mut() {
             last.symbols.clone_from(&self.symbols);

@@ -1,6 +1,6 @@
 //! Arranges a table's cells in columns with headings: upright, or with its metrics in the rows.
 
-use super::content::{Content, widest};
+use super::content::{Content, Numbers, widest};
 use crate::report::document::{Cell, Column, ColumnKind, Role, Table};
 
 /// A heading of up to this width stays on one line, if there is room.
@@ -94,10 +94,12 @@ impl Grid {
         let has_intervals = measures.iter().any(|one| one.interval.is_some());
         let mut values = Vec::new();
         for row in &table.rows {
-            let cells = measures.iter().map(|one| Content::of(&row[one.value]));
+            let cells = measures.iter().map(|one| content(table, row, one.value));
             let column = GridColumn {
                 span: span.clone(),
-                head: row[..labels.len()].iter().map(Content::of).collect(),
+                head: (0..labels.len())
+                    .map(|at| content(table, row, at))
+                    .collect(),
                 ..GridColumn::new(ColumnKind::Number, cells.collect())
             };
             let interval = |one: &Measure| one.interval.map_or_default(|at| Content::of(&row[at]));
@@ -246,23 +248,44 @@ fn measures(table: &Table) -> Vec<Measure> {
 }
 
 fn contents(table: &Table, at: usize) -> Vec<Content> {
-    table.rows.iter().map(|row| Content::of(&row[at])).collect()
+    let cells = table.rows.iter().map(|row| content(table, row, at));
+    cells.collect()
+}
+
+fn content(table: &Table, row: &[Cell], at: usize) -> Content {
+    let numbers = if table.columns[at].is_setting {
+        Numbers::None
+    } else if at < label_count(table) {
+        Numbers::Grouped
+    } else {
+        Numbers::Punctuated
+    };
+    Content::with_numbers(&row[at], numbers)
+}
+
+/// Returns the whole header of a column, or a part of it.
+fn heading(column: &Column, text: &str) -> Content {
+    if column.has_numeric_header {
+        Content::words(text, Numbers::All)
+    } else {
+        Content::plain(text)
+    }
 }
 
 fn title(column: &Column) -> Content {
-    Content::words(&column.title(), column.has_numeric_header)
+    heading(column, &column.title())
 }
 
 fn member(column: &Column) -> Content {
     let name = column.group.as_ref().map(|group| &group.member);
-    Content::words(name.unwrap_or(&column.header), column.has_numeric_header)
+    heading(column, name.unwrap_or(&column.header))
 }
 
 fn own_column(table: &Table, at: usize) -> GridColumn {
     let column = &table.columns[at];
     let mut own = GridColumn::new(column.kind, contents(table, at));
     own.title = title(column);
-    let header = Content::words(&column.header, column.has_numeric_header);
+    let header = heading(column, &column.header);
     own.set_head(&header, column.unit);
     own
 }

@@ -30,10 +30,9 @@ use std::fmt::Write as _;
 use crate::prose::{capitalized, text_if};
 use crate::report::document::Table;
 use floats::Block;
-use grid::Grid;
 use notes::Notes;
 use panel::Panel;
-use shape::Shape;
+use shape::{Grids, Shape};
 
 /// The characters of a line. This many digits fill the text of `article` (345 pt) at 7.5 pt.
 const LINE_WIDTH: usize = 86;
@@ -97,7 +96,7 @@ impl Table {
         format!(
             "\\providecommand{{\\{name}Caption}}{{{}}}\n\\caption{{\\{name}Caption}}\n\
              \\providecommand{{\\{name}Uses}}{{0}}\\xdef\\{name}Uses{{\\the\\numexpr\\{name}Uses+1}}%\n\
-             \\label{{tab:{}\\ifcase\\numexpr\\{name}Uses\\relax\\or\\else-\\{name}Uses\\fi}}\n",
+             \\label{{tab:{}\\ifcase\\numexpr\\{name}Uses\\relax\\or\\else-\\{name}Uses\\fi}}",
             escape::escape(self.title()),
             self.name
         )
@@ -108,14 +107,14 @@ impl Table {
 struct Writer {
     table: Table,
     notes: Notes,
-    grids: Vec<Grid>,
+    grids: Grids,
 }
 
 impl Writer {
     fn new(table: &Table) -> Writer {
         let table = table.with_row_marks();
         Writer {
-            grids: shape::grids(&table),
+            grids: Grids::new(&table),
             notes: Notes::new(&table),
             table,
         }
@@ -123,7 +122,10 @@ impl Writer {
 
     fn file(&self, floats: &str) -> String {
         let comments = self.notes.comments();
-        format!("{PACKAGES}{comments}\\begingroup\n{SIZING}{floats}\\endgroup\n")
+        let caption = self.table.caption_with_label();
+        format!(
+            "{PACKAGES}{comments}\\begingroup\n\\def\\TelegraftCaption{{%\n{caption}}}%\n{SIZING}{floats}\\endgroup\n"
+        )
     }
 
     /// Returns the floats for lines of so many characters.
@@ -143,8 +145,8 @@ impl Writer {
                 text += "\\clearpage\n";
             }
             let caption = match nth {
-                0 => self.table.caption_with_label(),
-                _ => "\\tablename~\\thetable{} (continued)\n".to_owned(),
+                0 => "\\TelegraftCaption\n",
+                _ => "\\tablename~\\thetable{} (continued)\n",
             };
             // Document classes leave no space below captions, because they expect them below a figure.
             let _ = write!(
@@ -153,7 +155,7 @@ impl Writer {
                 measured_box(blocks, is_long)
             );
             if nth + 1 == floats.len() {
-                text += &self.notes.below(&intervals, &[]);
+                text += &self.notes.below(&intervals);
             }
             text += "\\end{\\TelegraftFloat}%\n";
         }

@@ -3,11 +3,7 @@
 use super::escape::marked_up;
 use super::macro_name;
 use crate::prose::{join_non_empty, text_if};
-use crate::report::document::text::wrap_to;
 use crate::report::document::{Cell, ShortNotes, Table, Text};
-
-/// The most characters of a comment on one line.
-const COMMENT_WIDTH: usize = 110;
 
 /// The notes of a table.
 pub(super) struct Notes {
@@ -33,15 +29,14 @@ impl Notes {
             "To replace a text, define its macro before \\input: \\{prefix}Caption, \\{prefix}Note (the trials) or \
              \\{prefix}Marks (the set-up, the marks and the caveats)."
         );
-        let texts = self.whole.iter().map(|text| text.terminal());
-        let texts = [advice].into_iter().chain(texts);
-        let lines = texts.flat_map(|text| wrap_to(COMMENT_WIDTH, &text, "  "));
+        // Each note is LaTeX on one line, so that an author can move it into the text.
+        let texts = self.whole.iter().map(prose);
+        let lines = [advice].into_iter().chain(texts);
         lines.map(|line| format!("% {line}\n")).collect()
     }
 
-    /// Returns what follows the last row. The layout adds a sentence on its `intervals`, and one for
-    /// each of its `constants`.
-    pub(super) fn below(&self, intervals: &str, constants: &[Text]) -> String {
+    /// Returns what follows the last row. The layout adds a sentence on its `intervals`.
+    pub(super) fn below(&self, intervals: &str) -> String {
         let ShortNotes {
             set_up,
             trials,
@@ -49,9 +44,7 @@ impl Notes {
             caveats,
         } = &self.short;
         let prefix = &self.prefix;
-        let prose = |text: &Text| marked_up(text.clone().unmarked().spans());
-        let set_up = [Text::plain(set_up)].into_iter().chain(constants.to_vec());
-        let set_up = join_non_empty(set_up.map(|text| prose(&text)), " ");
+        let set_up = prose(&Text::plain(set_up));
         let trials = join_non_empty([trials.clone(), intervals.to_owned()], " ");
         let trials = prose(&Text::plain(trials));
         let marks = marks.iter().map(|mark| {
@@ -79,6 +72,10 @@ impl Notes {
         let texts = texts.chain([short.set_up.clone(), short.trials.clone()]);
         texts.map(|text| text.chars().count()).sum()
     }
+}
+
+fn prose(text: &Text) -> String {
+    marked_up(text.clone().unmarked().spans())
 }
 
 /// Returns the symbols of a cell's marks. They follow its value.

@@ -22,9 +22,6 @@ use crate::report::document::{ColumnKind, Table};
 /// A table with more rows is not transposed.
 const MAX_TRANSPOSED_ROWS: usize = 5;
 
-/// A table of one row and more columns is transposed, even if it fits.
-const MAX_COLUMNS_OF_ONE_ROW: usize = 6;
-
 /// Lines above rows are harder to scan than columns, so each line of such a shape counts this much.
 const ROW_HEADING_COST: f64 = 1.3;
 
@@ -33,35 +30,51 @@ pub(super) struct Shape<'a> {
     pub(super) panels: Vec<Panel<'a>>,
 }
 
-/// Returns the arrangements that a table may have, the preferred one first.
-pub(super) fn grids(table: &Table) -> Vec<Grid> {
-    use IntervalPosition::{Below, Beside};
-    let positions: &[IntervalPosition] = match interval_count(table) {
-        0 => &[Beside],
-        1 => &[Beside, Below],
-        _ => &[Below, Beside],
-    };
-    let upright = positions.iter().map(|at| Grid::upright(table, *at));
-    let mut grids: Vec<Grid> = upright.collect();
-    match table.rows.len() {
-        _ if table.has_metric_rows => {}
-        1 if table.columns.len() > MAX_COLUMNS_OF_ONE_ROW => {
-            grids.insert(0, Grid::transposed(table, Beside));
+/// The arrangements that a table may have.
+pub(super) struct Grids {
+    /// The first one is the plain table.
+    upright: Vec<Grid>,
+    transposed: Option<Grid>,
+}
+
+impl Grids {
+    pub(super) fn new(table: &Table) -> Grids {
+        use IntervalPosition::{Below, Beside};
+        let positions: &[IntervalPosition] = match interval_count(table) {
+            0 => &[Beside],
+            1 => &[Beside, Below],
+            _ => &[Below, Beside],
+        };
+        let upright = positions.iter().map(|at| Grid::upright(table, *at));
+        Grids {
+            upright: upright.collect(),
+            transposed: match table.rows.len() {
+                _ if table.has_metric_rows => None,
+                1 => Some(Grid::transposed(table, Beside)),
+                2..=MAX_TRANSPOSED_ROWS => Some(Grid::transposed(table, Below)),
+                _ => None,
+            },
         }
-        1..=MAX_TRANSPOSED_ROWS => grids.push(Grid::transposed(table, Below)),
-        _ => {}
     }
-    grids
 }
 
 impl<'a> Shape<'a> {
-    pub(super) fn choose(grids: &'a [Grid], line_width: usize) -> Shape<'a> {
-        let mut best = Shape::new(&grids[0], 0, line_width);
+    pub(super) fn choose(grids: &'a Grids, line_width: usize) -> Shape<'a> {
+        let mut best = Shape::new(&grids.upright[0], 0, line_width);
         if matches!(&best.panels[..], [only] if only.fits_unwrapped() && only.lines() <= MAX_LINES)
         {
             return best;
         }
-        for grid in grids {
+        // One long row reads best as a list.
+        if let Some(list) = &grids.transposed
+            && best.grid.row_count == 1
+        {
+            let list = Shape::new(list, 0, line_width);
+            if list.panels.iter().all(|panel| panel.excess() == 0) {
+                return list;
+            }
+        }
+        for grid in grids.upright.iter().chain(&grids.transposed) {
             for moved_labels in 0..=grid.labels.len() {
                 let shape = Shape::new(grid, moved_labels, line_width);
                 if shape.cost() < best.cost() {

@@ -125,7 +125,7 @@ fn a_long_table_becomes_several_floats_of_whole_groups() {
     let floats = floats(&text);
     assert!(floats.len() > 2, "{text}");
     assert_eq!(count(&text, "\\caption{"), 1);
-    assert!(floats[0].contains("\\caption{\\ReadModesCaption}"));
+    assert!(floats[0].contains("\\TelegraftCaption\n"));
     for float in &floats[1..] {
         assert!(float.contains("\\tablename~\\thetable{} (continued)"));
     }
@@ -146,4 +146,28 @@ fn numbers_have_room_for_their_sign_and_digits() {
     let rows =
         "-0.500 \\\\\n12300 \\\\\n{\\num{1.00e-300}} \\\\\n{$\\infty$} \\\\\n{$>$timeout} \\\\";
     assert!(text.contains(rows), "{text}");
+}
+
+#[test]
+fn quantities_in_texts_go_through_siunitx_and_names_do_not() {
+    let own = Column {
+        is_setting: true,
+        ..Column::text("own", "own")
+    };
+    let columns = [
+        own,
+        Column::text("system", "system"),
+        Column::number("n", "n", ""),
+        Column::text("remark", "remark"),
+    ];
+    let mut table = Table::new("t", Text::default(), &columns);
+    table.row(vec![
+        Cell::text("1,500"),
+        Cell::text("etcd 3.5, 1,024 clients"),
+        Cell::count(1),
+        Cell::text("Xeon 6338, 0.25 ms"),
+    ]);
+    let text = table.latex();
+    let row = r"1,500 & etcd 3.5, \num{1024} clients & 1 & Xeon 6338, \num{0.25} ms \\";
+    assert!(text.contains(row), "{text}");
 }
