@@ -108,7 +108,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_eigh
     }
     let steps = generated("replicas-table");
     // The rows with a CPU limit have neither p50 nor p99.
-    for (cpus, is_omitted) in [("0.1", true), ("all", false)] {
+    for (cpus, is_omitted) in [("\\num{0.1}", true), ("all", false)] {
         let start = format!("{cpus} & 1 & 64 &");
         let row = steps.lines().find(|row| row.starts_with(&start)).unwrap();
         assert_eq!(row.contains("& {--} & {--} &"), is_omitted, "{row}");

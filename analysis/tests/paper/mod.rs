@@ -92,7 +92,10 @@ fn each_transport_has_its_own_ceiling() {
             "conclusions",
             "over HTTP (90\\,\\% sends), adding a log and consensus lowers throughput by 50\\,\\%.",
         ),
-        ("method", "& 64 clients & HTTP, WebSocket & 90\\,\\% sends"),
+        (
+            "method",
+            "{64} clients & HTTP, WebSocket & \\num{90}\\,\\% sends",
+        ),
     ] {
         let text = generated(name);
         assert!(text.contains(expected), "{expected} in {text}");

@@ -47,7 +47,7 @@ fn the_other_settings_get_the_columns() {
         assert_eq!(
             cells(query, "metric", ""),
             [
-                "throughput | 100 | 200 | 300 | 400",
+                "throughput (ops/s) | 100 | 200 | 300 | 400",
                 "p50 (ms) | 1.50 | 2.50 | 3.50 | 4.50"
             ]
         );
@@ -58,8 +58,8 @@ fn the_other_settings_get_the_columns() {
 fn the_rows_follow_the_order_of_their_names() {
     with_file(RUNS, |query| {
         let metric_first = [
-            "throughput | 8 | 100 | 300",
-            "throughput | 64 | 200 | 400",
+            "throughput (ops/s) | 8 | 100 | 300",
+            "throughput (ops/s) | 64 | 200 | 400",
             "p50 (ms) | 8 | 1.50 | 3.50",
             "p50 (ms) | 64 | 2.50 | 4.50",
         ];
@@ -68,9 +68,9 @@ fn the_rows_follow_the_order_of_their_names() {
         assert_eq!(
             cells(query, "clients metric", ""),
             [
-                "8 | throughput | 100 | 300",
+                "8 | throughput (ops/s) | 100 | 300",
                 "8 | p50 (ms) | 1.50 | 3.50",
-                "64 | throughput | 200 | 400",
+                "64 | throughput (ops/s) | 200 | 400",
                 "64 | p50 (ms) | 2.50 | 4.50",
             ]
         );

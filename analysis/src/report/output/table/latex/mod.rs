@@ -45,9 +45,6 @@ const WIDE_PAGE_PT: u16 = 425;
 /// A `\clearpage` follows after this many floats. Old LaTeX versions can hold back only 18.
 const MAX_PENDING_FLOATS: usize = 10;
 
-/// The characters in a line of the notes.
-const NOTE_LINE_WIDTH: usize = 70;
-
 const PACKAGES: &str = "% Needs \\usepackage{array,booktabs,graphicx,siunitx} (siunitx 3).\n";
 
 /// Defines `\TelegraftSet`, which sets a tabular in a box and chooses its float. The box is made
@@ -135,7 +132,7 @@ impl Writer {
             shape.grid.has_intervals_below(),
             format!("In parentheses: {}.", grid::interval_name(&self.table)),
         );
-        let note_lines = (2 + self.notes.chars() / NOTE_LINE_WIDTH) as f64;
+        let note_lines = (2 + self.notes.chars() / line_width) as f64;
         let lines: f64 = shape.panels.iter().map(Panel::lines).sum();
         let is_long = lines + note_lines > floats::MAX_LINES;
         let floats = floats::divide(&shape.panels, note_lines);
