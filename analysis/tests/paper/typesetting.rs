@@ -138,7 +138,6 @@ fn a_thesis_has_the_experiments_as_sections_and_refers_only_to_the_floats_that_i
         "tab:effects-delays",
     ];
     assert_eq!(events.collect::<Vec<_>>(), expected);
-    assert!(!files["sizes/table-effects.tex"].contains("sideways"));
     let labels = project.read("thesis.aux");
     assert!(labels.contains("{sec:experiment-delays}{{1.2}"), "{labels}");
 }
@@ -286,5 +285,23 @@ fn equal_experiments_have_different_headings_with_their_names_as_plain_text() {
     assert_eq!(headings.len(), 2);
     for name in [" (a\\textasciigrave{}b\\textasciigrave{}c)}", " (Zamer)}"] {
         assert!(headings.iter().any(|heading| heading.ends_with(name)));
+    }
+}
+
+#[test]
+#[ignore = "slow: CI runs it"]
+fn the_tables_of_the_included_results_fit_one_and_two_columns() {
+    if !has_program("pdflatex") {
+        return;
+    }
+    let reports = tempfile::tempdir().unwrap();
+    let script = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/check-latex");
+    // One call for each, because the script limits the time of a document.
+    for name in crate::committed_names() {
+        let out = reports.path().join(name);
+        telegraft_analysis::report::write_all(&[crate::committed(name)], &out).unwrap();
+        let output = Command::new(&script).arg(out).output().unwrap();
+        let complaints = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{complaints}");
     }
 }
