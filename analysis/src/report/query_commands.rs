@@ -203,7 +203,7 @@ fn render(table: &Table, layout: &TableLayout, max_width: usize) -> String {
                 + &table.for_readers().text_within(max_width)
         }
         TableFormat::Csv => table.csv(),
-        TableFormat::Markdown => table.for_readers().markdown_with_conditions(),
+        TableFormat::Markdown => table.for_readers().markdown_to_hand_in(),
         TableFormat::Latex => table.for_readers().latex(),
         TableFormat::Json => {
             serde_json::to_string(&table.json()).expect("a table is valid JSON") + "\n"

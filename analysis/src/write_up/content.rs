@@ -38,7 +38,7 @@ pub(super) fn content(
     let document = &report.document;
     let name = request.name;
     let markdown = match request.kind {
-        MarkerKind::Table => table(document, name)?.for_readers().markdown_with_caption(),
+        MarkerKind::Table => table(document, name)?.for_readers().markdown_to_hand_in(),
         MarkerKind::Figure => return figure(document, name, link),
         MarkerKind::Findings => findings(document, name)?,
         MarkerKind::Value => return value(report, name),

@@ -2,6 +2,7 @@
 
 use super::error::{LineError, Problem};
 use super::markers::{self, MarkerKind, Request};
+use crate::report::output::table::NOTES_COMMENT;
 
 /// Returns `source` with new contents of all markers. `content` finds what a marker asks for.
 ///
@@ -40,7 +41,11 @@ pub(super) fn refresh(
 /// A value stays on the line of its markers; other content has lines of its own.
 fn between_markers(kind: MarkerKind, content: &str, line_break: &str) -> String {
     // A marker in the content would end the content early at the next refresh.
-    let content = content.replace("\\<!--", "<!--").replace("<!--", "&lt;!--");
+    let without_comments = |text: &str| text.replace("\\<!--", "<!--").replace("<!--", "&lt;!--");
+    // A table's own comment stays. No user's text looks like it, because none has a line break.
+    let own_comment = format!("\n{NOTES_COMMENT}");
+    let parts: Vec<String> = content.split(&own_comment).map(without_comments).collect();
+    let content = parts.join(&own_comment);
     if kind == MarkerKind::Value {
         return content.trim().to_owned();
     }

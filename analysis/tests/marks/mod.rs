@@ -7,6 +7,7 @@ mod directories;
 mod documents;
 mod load;
 mod notes;
+mod printed;
 mod searches;
 mod steal;
 mod user_tables;
@@ -203,6 +204,7 @@ impl Outputs {
             let file = path.file_name().unwrap().display();
             let text = String::from_utf8_lossy(&bytes)
                 .replace("$\\dagger$", "⚠")
+                .replace("$^{\\", "⚠")
                 .replace("$\\rightarrow$", "→");
             if path.ends_with("caveats.tex") {
                 self.caveats += &text;

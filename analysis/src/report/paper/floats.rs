@@ -6,7 +6,7 @@ use super::experiments::PartReport;
 use super::generated::GeneratedFile;
 use super::latex::{GENERATED, paragraph};
 use crate::lists::distinct;
-use crate::prose::{capitalized, listed, text_if};
+use crate::prose::{capitalized, join_non_empty, listed, text_if};
 use crate::report::document::{Document, Figure, Table, Text};
 use crate::report::output::table::latex::{escape, macro_name};
 use crate::report::wording::cells::{count_equal_faults, numbered};
@@ -250,11 +250,25 @@ pub(super) fn is_timeline(figure: &Figure) -> bool {
     figure.name.starts_with("timeline-")
 }
 
+/// Returns the paragraph that defines a table's columns, and its float.
 pub(super) fn table_float(mut table: Table) -> String {
-    table.caption = table.caption.typeset();
+    let definitions = definitions_paragraph(&table);
     table.fix_value_notes(|_| true);
     table.notes = table.notes.iter().map(Text::typeset).collect();
-    table.latex_on_wide_page()
+    definitions + &table.latex_on_wide_page()
+}
+
+/// It is empty without definitions. An author's own note for the table replaces it.
+fn definitions_paragraph(table: &Table) -> String {
+    let definitions = table.definitions().into_iter();
+    let definitions = definitions.map(|text| escape::marked_up(text.typeset().unmarked().spans()));
+    let definitions = join_non_empty(definitions, " ");
+    let name = &table.name;
+    let paragraph = format!(
+        "\n\\ifdefined\\{}Note\\else\n\\emph{{Table~\\ref{{tab:{name}}}.}} {definitions}\n\\fi\n\n",
+        macro_name(name)
+    );
+    text_if(!definitions.is_empty(), paragraph)
 }
 
 /// Returns a figure whose label and file have the same name.

@@ -231,7 +231,7 @@ pub(super) fn build(
                 Text::default()
             } else if selection.is_for_report {
                 Text::plain(set_up.with_selection(annotations.operation.as_ref()))
-                    .printed_as([ShortNote::set_up(&set_up.description.printed())])
+                    .printed_as([set_up.description.printed()])
             } else {
                 set_up.description.for_table()
             },

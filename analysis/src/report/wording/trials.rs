@@ -12,12 +12,17 @@ const MAX_LISTED_PLANS: usize = 3;
 
 /// For example `20 trials of 0.35 s`; `None` if no trial is valid. Each number may be a range.
 pub(crate) fn count_and_length(groups: &[&Group<'_>]) -> Option<String> {
-    let counts = groups.iter().map(|group| group.included_runs.len() as f64);
-    let trials = span(counts.filter(|count| *count > 0.0), all_digits)?;
     let runs = groups.iter().flat_map(|group| &group.included_runs);
     let seconds = span(runs.map(|run| seconds(run)), all_digits)?;
+    Some(format!("{} of {seconds} s", count(groups)?))
+}
+
+/// For example `3 to 20 trials`; `None` if no trial is valid.
+fn count(groups: &[&Group<'_>]) -> Option<String> {
+    let counts = groups.iter().map(|group| group.included_runs.len() as f64);
+    let trials = span(counts.filter(|count| *count > 0.0), all_digits)?;
     let plural = if trials == "1" { "" } else { "s" };
-    Some(format!("{trials} trial{plural} of {seconds} s"))
+    Some(format!("{trials} trial{plural}"))
 }
 
 /// Returns the number of trials that a configuration was given, valid or not, and their seconds.
@@ -80,6 +85,13 @@ pub(crate) fn in_caption(groups: &[&Group<'_>]) -> Text {
         .printed_as(short_note(groups))
 }
 
+/// Returns the trials of a table that is handed in. It has their length only if all have the same.
 pub(crate) fn short_note(groups: &[&Group<'_>]) -> Option<ShortNote> {
-    Some(ShortNote::Trials(count_and_length(groups)? + "."))
+    let runs = groups.iter().flat_map(|group| &group.included_runs);
+    let lengths = distinct(runs.map(|run| seconds(run).to_bits()));
+    let trials = match lengths.len() {
+        1 => count_and_length(groups),
+        _ => count(groups),
+    };
+    Some(ShortNote::Trials(trials? + "."))
 }

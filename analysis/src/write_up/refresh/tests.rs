@@ -81,12 +81,13 @@ fn only_the_content_of_markers_changes() {
         p99 is <!-- telegraft:value latency/chat/telegraft x3/p99_ms -->1<!-- /telegraft --> ms \
         <!-- telegraft:value latency/chat/telegraft ×3/p99_95_ms --><!-- /telegraft -->, \
         <!-- telegraft:value latency/chat/null/p99_ms -->\nx\n<!-- /telegraft -->\n\ttail";
-    let expected = "# A  \n\n<!-- telegraft:table latency -->\n\n**Response time.** *How* long.\n\n\
+    let expected = "# A  \n\n<!-- telegraft:table latency -->\n\n**Response time.**\n\n\
         | workload | system | p99 (ms) | 95 % (ms) | trials |\n\
         | --- | --- | ---: | ---: | --- |\n\
         | chat | null | 1.00 | 0.900–1.10 | 3 |\n\
         | chat | ⚠ telegraft ×3 | 1,230 | 1,110–1,360 | 3 |\n\n\
-        ⚠ one &lt;!-- /telegraft --> fails\n\n<!-- /telegraft -->\n\
+        ⚠ Invalid runs left out. ⚠ one &lt;!-- /telegraft --> fails\n\n\
+        <!-- The notes in full:\n\n*How* long.\n\n⚠ one &lt;!-- /telegraft --&gt; fails\n\n-->\n\n<!-- /telegraft -->\n\
         <!-- a comment -->\n<!-- telegraft:figure nines -->\n\n\
         ![A \\[curve\\]](plots/nines.svg)\n\n*Nines.* Up.\n\n<!-- /telegraft -->\n\
         <!--telegraft:findings latency-->\n\n- It is `fast`.\n- Or \\*not\\*.\n\n<!-- /telegraft -->\n\

@@ -1,9 +1,44 @@
 //! Writes tables as Markdown.
 
+use crate::lists::distinct;
+use crate::prose::{join_non_empty, text_if, up_to};
 use crate::report::document::text::escape;
-use crate::report::document::{ColumnKind, Table};
+use crate::report::document::{ColumnKind, Mark, Table, Text};
+
+/// The first line of the comment below a table that is handed in.
+pub(crate) const NOTES_COMMENT: &str = "<!-- The notes in full:";
+
+/// The most rows that the explanation of a mark names.
+const MAX_NAMED_ROWS: usize = 6;
 
 impl Table {
+    /// Returns the table for a user's own text: with its title and its short notes. A comment has the
+    /// notes in full.
+    pub(crate) fn markdown_to_hand_in(&self) -> String {
+        let notes = self.short_notes();
+        // All kinds of marks share one sign here, so only their rows tell them apart.
+        let names_rows = notes.marks.len() > 1;
+        let marks = notes.marks.iter();
+        let marks = marks.map(|mark| self.explanation(mark, names_rows));
+        let caveats = marks.chain(notes.caveats).map(|text| text.markdown());
+        let title = escape(self.title());
+        let parts = [
+            text_if(!title.is_empty(), format!("**{title}.**")),
+            self.markdown().trim_end().to_owned(),
+            Text::plain(notes.set_up).markdown(),
+            Text::plain(notes.trials).markdown(),
+            join_non_empty(caveats, " "),
+            comment(&self.whole_notes()),
+        ];
+        join_non_empty(parts, "\n\n") + "\n"
+    }
+
+    fn explanation(&self, mark: &Mark, names_rows: bool) -> Text {
+        let rows = up_to(MAX_NAMED_ROWS, distinct(self.rows_with(mark.symbol)));
+        let rows = text_if(names_rows && !rows.is_empty(), format!(": {rows}"));
+        Text::warning(format!("{}{rows}.", mark.reason))
+    }
+
     /// Returns the table without caption and notes.
     pub(crate) fn markdown(&self) -> String {
         let line = |cells: &mut dyn Iterator<Item = String>| {
@@ -23,11 +58,27 @@ impl Table {
     }
 }
 
+/// Returns an HTML comment with a paragraph for each text, or nothing without texts. ⚠ No user's text
+/// may end the comment.
+fn comment(texts: &[Text]) -> String {
+    let paragraphs = join_non_empty(texts.iter().map(Text::markdown), "\n\n");
+    let paragraphs = paragraphs.replace("->", "-&gt;").replace("!>", "!&gt;");
+    text_if(
+        !paragraphs.is_empty(),
+        format!("{NOTES_COMMENT}\n\n{paragraphs}\n\n-->"),
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::document::Text;
     use crate::report::document::{Cell, Column};
+
+    #[test]
+    fn text_cannot_break_out_of_the_comment() {
+        let text = comment(&[Text::plain("a --> b --!> c"), Text::code("-->")]);
+        assert_eq!(text.find('>'), Some(text.len() - 1), "{text}");
+    }
 
     #[test]
     fn text_cannot_break_out_of_its_cell() {

@@ -18,6 +18,8 @@ mod markdown;
 mod samples;
 mod terminal;
 
+pub(crate) use markdown::NOTES_COMMENT;
+
 use crate::prose::{join_non_empty, text_if};
 use crate::report::document::text::escape;
 use crate::report::document::{Table, Text};

@@ -111,7 +111,7 @@ pub(super) fn short_form(context: &Context<'_>, rows: &[Row]) -> Text {
         warnings::few_invalid(context).map(|runs| format!("Left out: {runs}.")),
         backlog::note(context),
     ]);
-    let mut printed = vec![ShortNote::set_up(&set_up)];
+    let mut printed = vec![set_up];
     printed.extend(trials::short_note(&groups));
     printed.extend(caveats.into_iter().map(ShortNote::Caveat));
     let notes = value_notes(context);

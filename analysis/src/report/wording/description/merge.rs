@@ -17,6 +17,9 @@ use crate::lists::{distinct, grouped_by};
 use crate::prose::listed;
 use crate::report::context::Context;
 
+/// Ends a rule to which the labels of rows have exceptions.
+pub(super) const UNLESS_STATED: &str = " unless stated otherwise";
+
 /// The most combinations of settings that an exception names, unless readers need them to know a
 /// value that is not the default.
 const MAX_NAMED: usize = 3;
@@ -121,7 +124,7 @@ impl Merger<'_> {
             _ => setting.of(group.config()).is_none(),
         };
         if statements.any(|other| other.is_shown && other.phrase != general.phrase) {
-            " unless stated otherwise"
+            UNLESS_STATED
         } else if !setting.is_load()
             && setting != Setting::Consistency
             && self.groups.iter().any(is_lacking)

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 
 use telegraft_formats::settings::Setting;
 
+use super::merge::UNLESS_STATED;
 use super::statement::{Prominence, Property};
 use super::{Content, Description, Extent, Item};
 use crate::groups::key::Key;
@@ -82,37 +83,43 @@ impl Item {
 impl Description {
     /// Returns [`Self::short`] as the set-up of a table.
     pub(crate) fn for_table(&self) -> Text {
-        Text::plain(self.short()).printed_as([ShortNote::set_up(&self.printed())])
+        Text::plain(self.short()).printed_as([self.printed()])
     }
 
     /// Like [`Self::short`], for a table that is handed in. In a long description, a workload's name
     /// stands for its load. ⚠ Open loops are still named, because their throughput is no capacity.
-    pub(crate) fn printed(&self) -> String {
+    pub(crate) fn printed(&self) -> ShortNote {
         let whole = self.short();
         let notable = self.items.iter().cloned();
         let notable = notable.filter(|item| item.prominence == Prominence::Notable);
         let (own_loads, mut items): (Vec<Item>, Vec<Item>) = notable.partition(Item::is_own_load);
         if whole.chars().count() <= MAX_PRINTED_CHARS || own_loads.is_empty() {
-            return whole;
+            return ShortNote::set_up(&whole);
         }
         let open_loops = own_loads.iter().filter_map(|item| match &item.extent {
             Extent::Workloads(names) if item.property == Property::of(Setting::Rate) => Some(names),
             _ => None,
         });
         let open_loops = listed(distinct(open_loops), "and");
-        let mut add = |extent, phrase: &str| {
-            items.push(Item {
-                extent,
-                content: Content::Phrase(phrase.to_owned()),
-                ..own_loads[0].clone()
-            });
-        };
-        add(Extent::General, "some workloads have their own load");
         if !open_loops.is_empty() {
-            add(Extent::Workloads(open_loops), "open loop");
+            items.push(Item {
+                property: Property::of(Setting::Rate),
+                prominence: Prominence::Notable,
+                extent: Extent::Workloads(open_loops),
+                content: Content::Phrase("open loop".to_owned()),
+            });
+        }
+        // The sentence says it once for all rules.
+        for item in &mut items {
+            if let Content::Phrase(phrase) = &mut item.content {
+                *phrase = phrase.trim_suffix(UNLESS_STATED).to_owned();
+            }
         }
         let selected = Vec::new();
-        Description { items, selected }.short()
+        ShortNote::SetUp(match (Description { items, selected }).short() {
+            rest if rest.is_empty() => "Each workload has its own load.".to_owned(),
+            rest => format!("Set-up, unless a row differs: {rest}."),
+        })
     }
 
     /// Returns the phrases that a small plot keeps longest.

@@ -57,10 +57,10 @@ impl Notes {
             format!("\\ifdefined\\{prefix}Marks\\else\n{set_up}\\par\n\\fi\n"),
         );
         format!(
-            "\\par\\smallskip\n\\begin{{minipage}}{{\\linewidth}}\n\\footnotesize\n{set_up}\
+            "\\par\\smallskip\n\\begin{{minipage}}{{\\linewidth}}\n\\centering\\footnotesize\n{set_up}\
              \\providecommand{{\\{prefix}Note}}{{{trials}}}\n\
              \\providecommand{{\\{prefix}Marks}}{{{marks}}}\n\
-             \\{prefix}Note\\par\n\\{prefix}Marks\n\\end{{minipage}}\n"
+             \\{prefix}Note\\par\n\\{prefix}Marks\\par\n\\end{{minipage}}\n"
         )
     }
 

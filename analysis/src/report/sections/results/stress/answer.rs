@@ -15,7 +15,7 @@ use crate::lists::distinct;
 use crate::number::{all_digits, count, sig3};
 use crate::prose::{capitalized, listed, some_of, text_if};
 use crate::report::context::Context;
-use crate::report::document::{Cell, ShortNote, Text};
+use crate::report::document::{Cell, Text};
 use crate::report::sections::results::situations;
 use crate::report::sections::summary;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
@@ -50,7 +50,7 @@ pub(crate) fn conditions(context: &Context<'_>) -> String {
 pub(super) fn short_notes(context: &Context<'_>) -> Text {
     let groups = context.select(Group::is_stress);
     let description = Description::new(context, &groups, &Scope::default());
-    Text::from(ShortNote::set_up(&description.printed()))
+    Text::from(description.printed())
         .then(machine::caveats(context.data, &measurements(context.data)))
 }
 

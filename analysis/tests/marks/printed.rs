@@ -1,0 +1,195 @@
+//! A table that is handed in prints short notes, and among them all that changes what a value means.
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use telegraft_analysis::report::query::{Query, TableFormat, TableLayout};
+use telegraft_test_support::{copy_results, has_program, set_cells};
+
+use super::{Flaw, result, rows};
+use crate::measured;
+use crate::query::{filtered, query};
+
+fn table(query: &Query, format: TableFormat) -> String {
+    let layout = TableLayout {
+        rows: vec!["replicas".to_owned()],
+        metrics: vec!["throughput".to_owned(), "p50".to_owned()],
+        name: "load".to_owned(),
+        format,
+        ..TableLayout::default()
+    };
+    String::from_utf8(query.table(&layout).unwrap().bytes).unwrap()
+}
+
+/// Returns a table in LaTeX and in Markdown, without the comments.
+fn printed(query: &Query) -> [String; 2] {
+    let latex = table(query, TableFormat::Latex);
+    let latex: Vec<&str> = latex
+        .lines()
+        .filter(|line| !line.starts_with('%'))
+        .collect();
+    let markdown = table(query, TableFormat::Markdown);
+    let (markdown, _) = markdown.split_once("<!--").unwrap();
+    [latex.join("\n"), markdown.to_owned()]
+}
+
+fn assert_prints(query: &Query, words: &str, is_printed: bool) {
+    for table in printed(query) {
+        assert_eq!(table.contains(words), is_printed, "{words:?} in {table}");
+    }
+}
+
+fn edit(file: &Path, change: impl Fn(&str) -> String) {
+    fs::write(file, change(&fs::read_to_string(file).unwrap())).unwrap();
+}
+
+#[test]
+fn the_machine_and_the_defaults_are_only_in_comments() {
+    let dir = result("mine", Flaw::None, 5_000);
+    let query = query(&dir.path().join("results"));
+    for words in ["3 trials", "64 clients"] {
+        assert_prints(&query, words, true);
+    }
+    for words in ["fdatasync", "linearizable"] {
+        assert_prints(&query, words, false);
+        for format in [TableFormat::Latex, TableFormat::Markdown] {
+            assert!(table(&query, format).contains(words), "{words}");
+        }
+    }
+}
+
+#[test]
+fn each_kind_of_reason_has_its_own_symbol_in_its_row_and_below_the_table() {
+    for (flaw, symbol) in [
+        (Flaw::CpuSteal, "\\dagger"),
+        (Flaw::Stall, "\\dagger"),
+        (Flaw::ScheduleLag, "\\ddagger"),
+        (Flaw::Overload, "\\mathrm{o}"),
+        (Flaw::LostQuorum, "\\mathparagraph"),
+    ] {
+        let dir = result("mine", flaw, 7_000);
+        let [latex, markdown] = printed(&query(&dir.path().join("results")));
+        let mut marked = rows(&latex);
+        marked.retain(|row| row.contains(symbol));
+        assert_eq!(marked.len(), 1, "{flaw:?}: {latex}");
+        assert_eq!(marked[0].matches(symbol).count(), 1, "{flaw:?}: {latex}");
+        let (label, _) = marked[0].split_once(" & ").unwrap();
+        assert!(label.contains('5') && label.contains(symbol), "{latex}");
+        let (_, explanation) = latex.split_once(&format!("$^{{{symbol}}}$")).unwrap();
+        let explanation = explanation.to_lowercase();
+        assert!(explanation.contains(flaw.reason()), "{flaw:?}: {latex}");
+        assert!(
+            markdown.to_lowercase().contains(flaw.reason()),
+            "{markdown}"
+        );
+    }
+}
+
+#[test]
+fn a_selection_a_draft_and_a_debug_build_are_printed() {
+    let dir = result("mine", Flaw::None, 5_000);
+    let results = dir.path().join("results");
+    for words in ["sends", "draft", "debug build"] {
+        assert_prints(&query(&results), words, false);
+    }
+    assert_prints(&filtered(&results, "op=send"), "sends", true);
+    edit(&results.join("suite.toml"), |text| {
+        format!("draft = true\n{text}")
+    });
+    assert_prints(&query(&results), "draft", true);
+    edit(&results.join("environment.json"), |text| {
+        text.replace("\"release\"", "\"debug\"")
+    });
+    assert_prints(&query(&results), "debug build", true);
+}
+
+#[test]
+fn unpaired_ratios_two_machines_and_left_out_runs_are_printed() {
+    let dir = result("mine", Flaw::None, 5_000);
+    let [first, second] = ["results", "later"].map(|name| dir.path().join(name));
+    let ratios = |paths: &[&Path]| Query {
+        paths: paths.iter().map(|path| path.to_path_buf()).collect(),
+        relative_to: Some("replicas=1".parse().unwrap()),
+        ..Query::default()
+    };
+    for words in ["unpaired", "Machines", "Invalid"] {
+        assert_prints(&ratios(&[&first]), words, false);
+    }
+    copy_results(&first, &second);
+    set_cells(&second.join("runs.csv"), "replicas", "7", |_, row| {
+        row.iter().any(|cell| cell.starts_with("variant-2-"))
+    });
+    assert_prints(&ratios(&[&first, &second]), "unpaired", true);
+    edit(&second.join("environment.json"), |text| {
+        text.replace("\"release\"", "\"debug\"")
+    });
+    assert_prints(&ratios(&[&first, &second]), "Machines", true);
+    set_cells(
+        &first.join("runs.csv"),
+        "verdict",
+        "invalid:errors",
+        |_, row| row.iter().any(|cell| cell == "variant-1-t1"),
+    );
+    assert_prints(&ratios(&[&first]), "Invalid", true);
+}
+
+#[test]
+fn a_shortened_set_up_still_names_the_open_loops() {
+    let out = tempfile::tempdir().unwrap();
+    let draft = crate::default_draft(&[measured("exam")]).unwrap();
+    draft.write(out.path()).unwrap();
+    let summary = fs::read_to_string(out.path().join("tables/summary.tex")).unwrap();
+    let set_up = summary.lines().find(|line| line.starts_with("Set-up"));
+    let (_, exceptions) = set_up.unwrap().split_once('(').unwrap();
+    let mut exceptions = exceptions.split("; ");
+    let open_loops = exceptions.find(|one| one.contains("open loop")).unwrap();
+    assert!(open_loops.contains("chat"), "{summary}");
+    assert!(!open_loops.contains("write-heavy"), "{summary}");
+}
+
+/// Returns the words of a document with one table, as TeX has set them.
+fn typeset(directory: &Path, preamble: &str) -> String {
+    let document = format!(
+        "\\documentclass{{article}}\\usepackage{{array,booktabs,graphicx,siunitx}}\n{preamble}\n\
+         \\showoutput\\begin{{document}}\\input{{./load}}\\end{{document}}\n"
+    );
+    fs::write(directory.join("text.tex"), document).unwrap();
+    let status = Command::new("pdflatex")
+        .args([
+            "-no-shell-escape",
+            "-interaction=batchmode",
+            "-draftmode",
+            "text",
+        ])
+        .current_dir(directory)
+        .stdout(Stdio::null())
+        .status();
+    assert!(status.unwrap().success());
+    let log = String::from_utf8_lossy_owned(fs::read(directory.join("text.log")).unwrap());
+    // Each character has a line with its font, such as `....\OT1/cmr/m/n/8 t`.
+    let characters = log.lines().filter(|line| line.contains(".\\OT1/"));
+    let characters = characters.filter_map(|line| line.rsplit(' ').next());
+    characters.collect()
+}
+
+#[test]
+fn note_replaces_the_trials_and_marks_replaces_the_set_up_and_the_warnings() {
+    if !has_program("pdflatex") {
+        return;
+    }
+    let dir = result("mine", Flaw::CpuSteal, 7_000);
+    let latex = table(&query(&dir.path().join("results")), TableFormat::Latex);
+    fs::write(dir.path().join("load.tex"), latex).unwrap();
+    let note = "\\newcommand{\\LoadNote}{Drei}";
+    let marks = "\\newcommand{\\LoadMarks}{Last}";
+    for (preamble, expected) in [
+        (String::new(), [true, true, true, false, false]),
+        (note.to_owned(), [false, true, true, true, false]),
+        ([note, marks].concat(), [false, false, false, true, true]),
+    ] {
+        let text = typeset(dir.path(), &preamble);
+        let words = ["trials", "clients", "distorted", "Drei", "Last"];
+        assert_eq!(words.map(|word| text.contains(word)), expected, "{text}");
+    }
+}
