@@ -136,7 +136,7 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
     let ((own_reports, terminals), values): ((Vec<_>, Vec<_>), Vec<_>) =
         rayon::join(|| own_reports.unzip(), || values.collect());
     let keyed: Vec<_> = own_reports.iter().map(OwnReport::keyed).collect();
-    let values_of = |context: &Context<'_>| values::file_with_notes(context, &values, &keyed);
+    let values_of = |context: &Context<'_>| values::file(context, &values, &keyed);
     let (combined, report, values) = if let [only] = &own_reports[..] {
         let report = Report {
             markdown: markdown::markdown(&only.document),

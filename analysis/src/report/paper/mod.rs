@@ -47,7 +47,7 @@ use crate::report::document::Text;
 use crate::report::outline::names::Name;
 use crate::report::outline::{Entry, Outline, Part, PartReport};
 use crate::report::output::table::latex::escape::escape;
-use crate::report::output::values::{self, Values};
+use crate::report::output::values::{self, Values, ValuesFile};
 use crate::report::sections::finding::Form;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary;
@@ -154,7 +154,8 @@ pub fn write_paper(
     let own_reports: Vec<OwnReport> = own_reports
         .map(|(entry, context)| OwnReport::new(entry, context))
         .collect();
-    let mut macros = numbers(&all_systems, &outline, &contexts, &own_reports, &mut all);
+    let numbers = numbers(&all_systems, &outline, &contexts, &own_reports, &mut all);
+    let mut macros = numbers.text;
     let (experiments, exam) = all.split_at(with_subsection.len());
     let exam = exam.first();
 
@@ -194,6 +195,7 @@ pub fn write_paper(
         data.read_warnings(),
         advice::unused(&outline),
         data.ignored_names(),
+        numbers.notes,
         advice::on_named_criterion(arguments, criterion),
         advice::left_out(&outline, &questions),
         advice::on_other_systems(&results),
@@ -281,7 +283,7 @@ fn numbers(
     contexts: &[Context<'_>],
     own_reports: &[OwnReport],
     experiments: &mut [Experiment<'_>],
-) -> String {
+) -> ValuesFile {
     let has_prefixes = outline.entries.len() > 1 || !experiments.is_empty();
     let values = (&outline.entries, contexts).into_par_iter();
     let values = values.map(|(entry, context)| {

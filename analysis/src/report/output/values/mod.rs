@@ -106,16 +106,8 @@ impl<'a> Values<'a> {
     }
 }
 
-pub(crate) fn file(
-    whole: &Context<'_>,
-    experiments: &[Values<'_>],
-    reports: &[KeyedReport<'_>],
-) -> String {
-    file_with_notes(whole, experiments, reports).text
-}
-
 /// `whole` has all results.
-pub(crate) fn file_with_notes(
+pub(crate) fn file(
     whole: &Context<'_>,
     experiments: &[Values<'_>],
     reports: &[KeyedReport<'_>],
