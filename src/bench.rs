@@ -292,7 +292,7 @@ fn notes(outcome: &SuiteTotals, resume_options: &str, quiet: bool) -> Vec<String
     }
     if outcome.has_changed_program {
         notes.push(format!(
-            "To finish this suite, restore the earlier build, and run: telegraft bench --resume {directory}{resume_options}"
+            "To finish this suite, restore the changed file, and run: telegraft bench --resume {directory}{resume_options}"
         ));
     } else if outcome.not_audited > 0 {
         let runs = counted(outcome.not_audited, "run");

@@ -13,7 +13,7 @@ use tempfile::TempDir;
 
 use crate::harness::{BINARY, slot, until};
 use crate::hosts::hosts_file;
-use crate::runs::{Running, file, install, path_in, suite_of_sends, telegraft};
+use crate::runs::{Ended, Running, file, install, path_in, suite_of_sends, telegraft};
 use crate::system_files::{Project, has_python};
 
 const SETTINGS: &str = r#"
@@ -83,11 +83,7 @@ async fn a_suite_measures_only_one_build_of_a_users_program() {
         .expect(&stopped.stderr);
     let resume = advice.lines().next().expect("a command");
     let refused = project.run(resume).await.exits_with(1);
-    refused.says(&[
-        "cannot resume",
-        "raft.py has changed",
-        "Restore the earlier build",
-    ]);
+    refused.says(&["cannot resume", "raft.py has changed", "Restore it"]);
     assert_eq!(project.results().runs().len(), 1);
 
     fs::write(&script, original).expect("it is restored");
@@ -151,7 +147,7 @@ async fn only_the_module_stops(
     system_file: &str,
     unrelated: &str,
     module: &str,
-) {
+) -> Ended {
     let line = format!("{SHORT_TRIALS} --trials 100 --system-file {system_file}");
     let mut command = telegraft(&line.split(' ').collect::<Vec<_>>());
     let path = format!(
@@ -166,8 +162,8 @@ async fn only_the_module_stops(
     edit(&project.path().join(module));
     let finished = finished_runs(project);
     let stopped = bench.ended().await.exits_with(1);
-    stopped.says(&[&format!("{module} has changed")]);
     assert!((finished..=finished + 1).contains(&finished_runs(project)));
+    stopped.says(&[&format!("{module} has changed")])
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -286,7 +282,9 @@ async fn named_logs_stop_nothing_and_named_settings_do() {
         return;
     };
     let _slot = slot().await;
-    only_the_module_stops(&project, "mine.toml", "requests.log", "settings.json").await;
+    let stopped =
+        only_the_module_stops(&project, "mine.toml", "requests.log", "settings.json").await;
+    stopped.says(&["errors.log is open", "snapshot was written"]);
     for name in ["errors.log", "state/snapshot"] {
         assert_ne!(fs::read(project.path().join(name)).expect("it exists"), b"");
     }

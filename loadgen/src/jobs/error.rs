@@ -158,7 +158,8 @@ pub enum ResumeError {
     /// This file or program is no longer the build of the finished runs.
     #[error(
         "{0} has changed since the finished runs, and two builds must not be mixed. \
-         Restore the earlier build and resume again, or repeat the original `bench` command with another --out"
+         Restore it and resume again, or repeat the original `bench` command with another --out. \
+         If your program writes this file, let it write into {{data_dir}} instead"
     )]
     ProgramChanged(String),
     /// The load would come from more or fewer hosts than before.

@@ -36,7 +36,7 @@ pub(super) async fn check(
     if !quiet {
         say!("checking the responses of {cluster}");
     }
-    let _ = builds.step(system, Step::BeforeStart).await;
+    let _ = builds.step(system, Step::BeforeStart { replicas }).await;
     let checking = interface::check(file, replicas, links, binary);
     let Some(checked) = stop.unless_stopped(checking).await else {
         return Err(JobError::in_run(&cluster)(RunError::Interrupted));

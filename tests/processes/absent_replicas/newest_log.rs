@@ -102,7 +102,8 @@ async fn the_newest_log_wins_against_a_majority_of_older_copies() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_started_backup_is_refused_and_the_first_choice_serves_the_majority() {
     let mut stored = Stored::with_started_backup(&[1, 2]).await;
-    follow(&stored.refuses_twice().await, "Choice 1").await;
+    let refused = stored.refuses_twice().await;
+    follow(&refused.says(&["telegraft admin replace"]), "Choice 1").await;
     stop(stored.serves_with(&[1, 2]).await).await;
 }
 

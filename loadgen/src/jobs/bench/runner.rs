@@ -129,7 +129,11 @@ impl Runner {
     ) -> Result<Option<Box<dyn Launcher>>, JobError> {
         progress.stage("starting the cluster");
         let system = planned.settings.system;
-        let _ = self.context.check_build(system, Step::BeforeStart).await;
+        let replicas = planned.settings.replicas;
+        let _ = self
+            .context
+            .check_build(system, Step::BeforeStart { replicas })
+            .await;
         let starting = self.start_cluster(planned, data_dir);
         let Some(started) = self.context.stop.unless_stopped(starting).await else {
             // Dropping the future has ended the processes that it had started.

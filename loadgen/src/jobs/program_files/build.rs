@@ -3,7 +3,7 @@
 //! A file that the user names may also be the program's output, and Linux does not tell an
 //! unprivileged process who has written a file. So a file other than code is taken for output if a
 //! replica has it open for writing, or if it changes under two clusters in a row before it has
-//! lasted through one load.
+//! lasted through one load. A cluster that lacks the file's replica proves nothing.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -43,9 +43,9 @@ impl Stamp {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Role {
     Code,
-    /// Any other file, before the first load.
+    /// Any other file, before the first load that could write it.
     Untested,
-    /// It changed while the last cluster ran. The next one shows whether the program writes it.
+    /// It changed while a cluster ran. The next one that could write it shows whether the program does.
     Suspect,
     /// It has lasted through a load, so only the user changes it.
     Input,
@@ -87,6 +87,10 @@ pub(in crate::jobs) struct Build {
     program: SystemFile,
     /// The program's output is not among them.
     files: BTreeMap<PathBuf, HashedFile>,
+    /// For the files that only some replicas may write, the smallest cluster that has such a replica.
+    min_replicas: BTreeMap<PathBuf, usize>,
+    /// The size of the latest cluster.
+    replicas: usize,
     /// The code just before the latest start.
     code_before_start: BTreeMap<PathBuf, Option<Stamp>>,
     /// Whether a cluster has started for a measurement. Until then, the user may edit any file.
@@ -100,12 +104,14 @@ pub(in crate::jobs) struct Build {
 impl Build {
     /// Begins before the program's first start. So a file that the program creates is not watched.
     pub(super) fn new(program: &SystemFile) -> Build {
-        let data = search::all_files(program).data.into_iter();
+        let found = search::all_files(program);
+        let data = found.data.into_iter();
         let hashed = data
             .filter_map(|path| HashedFile::read(&path, Role::Untested).map(|file| (path, file)));
         Build {
             program: program.clone(),
             files: hashed.collect(),
+            min_replicas: found.replica_ids,
             ..Build::default()
         }
     }
@@ -176,7 +182,8 @@ impl Build {
 
     pub(super) fn step(&mut self, step: Step) -> Result<(), Change> {
         let outcome = match step {
-            Step::BeforeStart => {
+            Step::BeforeStart { replicas } => {
+                self.replicas = replicas;
                 self.note_files();
                 return Ok(());
             }
@@ -247,12 +254,27 @@ impl Build {
         }
         let open = open_for_writing();
         let is_open = |path: &Path| path.canonicalize().is_ok_and(|real| open.contains(&real));
-        self.files
-            .retain(|path, file| file.role == Role::Code || !is_open(path));
+        let files = self.files.iter();
+        let output = files.filter(|(path, file)| file.role != Role::Code && is_open(path));
+        let output = output.map(|(path, _)| path.clone()).collect();
+        self.forget_output(output, "is open for writing");
+    }
+
+    /// Stops watching these files. It says so, because the user may have edited them.
+    fn forget_output(&mut self, paths: Vec<PathBuf>, evidence: &str) {
+        for path in paths {
+            self.files.remove(&path);
+            say!(
+                "warning: {} {evidence}, so it counts as output of {}, and is no longer watched. \
+                 If it is a file that you edit, the results may mix several versions.",
+                Change::Data(path),
+                self.program.name
+            );
+        }
     }
 
     /// Suspects the untested files that have changed under a cluster, and forgets the suspects that
-    /// have changed again. Returns the other files of these two roles.
+    /// have changed again. Returns the other files of these two roles, if the cluster could have written them.
     fn find_rewritten_files(&mut self) -> Vec<PathBuf> {
         let mut unchanged = Vec::new();
         let mut output = Vec::new();
@@ -262,22 +284,23 @@ impl Build {
             }
             let stamp = Stamp::read(path);
             if stamp == file.stamp {
-                unchanged.push(path.clone());
+                let min_replicas = self.min_replicas.get(path);
+                if min_replicas.is_none_or(|min| *min <= self.replicas) {
+                    unchanged.push(path.clone());
+                }
             } else if file.role == Role::Suspect {
                 output.push(path.clone());
             } else {
                 file.role = Role::Suspect;
                 file.stamp = stamp;
+                // The checks go from the smallest cluster up. After them, waiting for a large cluster would pool an edit.
+                if !self.is_fixed {
+                    let min_replicas = self.min_replicas.entry(path.clone());
+                    min_replicas.or_insert(self.replicas);
+                }
             }
         }
-        for path in output {
-            self.files.remove(&path);
-            say!(
-                "{} changes whenever {} runs, so it counts as output, and an edit of it stops nothing.",
-                Change::Data(path),
-                self.program.name
-            );
-        }
+        self.forget_output(output, "was written in two runs");
         unchanged
     }
 
@@ -363,7 +386,7 @@ mod tests {
 
     /// Starts a cluster, which does `work` before it serves.
     fn start(build: &mut Build, work: impl FnOnce()) -> Result<(), Change> {
-        build.step(Step::BeforeStart).unwrap();
+        build.step(Step::BeforeStart { replicas: 1 }).unwrap();
         work();
         build.step(Step::AfterStart)
     }
@@ -400,7 +423,7 @@ mod tests {
                 write(&program, "named", &"x".repeat(nth + 1));
             }
         };
-        build.step(Step::BeforeStart).unwrap();
+        build.step(Step::BeforeStart { replicas: 1 }).unwrap();
         work(0);
         build.step(Step::AfterCheck).unwrap();
         let mut run = |nth| {
@@ -426,6 +449,50 @@ mod tests {
         ] {
             assert_eq!(kept_runs(writes), kept, "{writes}");
         }
+    }
+
+    /// Checks a cluster of each size in `checks`, and runs 1, 3, 1 and 3 replicas. `file` changes under each cluster for
+    /// which `changes` holds, given its position and its size. Returns how many runs are kept.
+    fn kept_runs_of_two_sizes(
+        argument: &str,
+        file: &str,
+        checks: &[usize],
+        changes: fn(usize, usize) -> bool,
+    ) -> usize {
+        let directory = tempfile::tempdir().unwrap();
+        let program = program(directory.path(), &["sh", argument]);
+        write(&program, file, "");
+        let mut build = Build::new(&program);
+        let work = |nth: usize, replicas: usize| {
+            if changes(nth, replicas) {
+                write(&program, file, &"x".repeat(nth + 1));
+            }
+        };
+        for (nth, &replicas) in checks.iter().enumerate() {
+            build.step(Step::BeforeStart { replicas }).unwrap();
+            work(nth, replicas);
+            build.step(Step::AfterCheck).unwrap();
+        }
+        let mut run = |nth: usize, replicas: usize| {
+            build.step(Step::BeforeStart { replicas })?;
+            build.step(Step::AfterStart)?;
+            work(nth, replicas);
+            build.step(Step::AfterLoad)
+        };
+        let runs = (checks.len()..).zip([1, 3, 1, 3]);
+        runs.take_while(|&(nth, replicas)| run(nth, replicas).is_ok())
+            .count()
+    }
+
+    #[test]
+    fn a_small_cluster_says_nothing_about_the_output_of_a_large_one() {
+        let kept = kept_runs_of_two_sizes;
+        let third_writes: fn(usize, usize) -> bool = |_, replicas| replicas == 3;
+        assert_eq!(kept("third.log", "third.log", &[1, 3], third_writes), 4);
+        assert_eq!(kept("{id}.log", "3.log", &[1], third_writes), 4);
+        // The user edits a file in the second run.
+        assert_eq!(kept("settings", "settings", &[1, 3], |nth, _| nth == 3), 2);
+        assert_eq!(kept("{id}.toml", "3.toml", &[1, 3], |nth, _| nth == 3), 3);
     }
 
     #[test]

@@ -129,7 +129,7 @@ impl Builds {
 pub(super) enum Step {
     /// A cluster is about to start. This step never fails, because the command may rebuild the
     /// program.
-    BeforeStart,
+    BeforeStart { replicas: usize },
     /// The check of the responses has ended. This step never fails.
     AfterCheck,
     /// The hosts are about to get the files that the check has run with.

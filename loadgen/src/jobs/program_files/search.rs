@@ -1,6 +1,6 @@
 //! Finds the files of a program: those that its system file names, and the code that these use.
 
-use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::fs::{self, File};
 use std::io::Read as _;
 use std::os::unix::fs::MetadataExt as _;
@@ -32,7 +32,7 @@ const ENTRY_NAMES: [&str; 4] = ["__main__", "__init__", "index", "init"];
 /// A directory with one of these files is cargo's build directory or a virtual environment.
 const FOREIGN_DIRECTORY_MARKS: [&str; 2] = ["CACHEDIR.TAG", "pyvenv.cfg"];
 /// The highest replica id for which a name like `node-{id}.toml` is tried.
-const MAX_ID: u32 = 64;
+const MAX_ID: usize = 64;
 const SHEBANG: &[u8] = b"#!";
 const ELF: &[u8] = b"\x7fELF";
 /// Separates the paths in `--main=a.js`, in `a.jar:b.jar`, and in the argument of `sh -c`.
@@ -50,6 +50,8 @@ pub(super) struct Found {
     pub(super) code: BTreeSet<PathBuf>,
     /// The other files that the user has named. Some may be the program's output.
     pub(super) data: BTreeSet<PathBuf>,
+    /// The replica of each file that has a name like `node-{id}.toml`.
+    pub(super) replica_ids: BTreeMap<PathBuf, usize>,
 }
 
 /// Returns the executable of a command.
@@ -108,9 +110,9 @@ pub(super) fn all_files(program: &SystemFile) -> Found {
     for name in program.listed_files() {
         search.add_listed(&program.directory, &name);
     }
-    let Found { code, mut data } = search.found;
-    data.retain(|path| !code.contains(path));
-    Found { code, data }
+    let mut found = search.found;
+    found.data.retain(|path| !found.code.contains(path));
+    found
 }
 
 struct Search {
@@ -188,7 +190,9 @@ impl Search {
                 self.add(path);
             } else if name.contains("{id}") {
                 for id in 1..=MAX_ID {
-                    self.add_named(working_directory.join(name.replace("{id}", &id.to_string())));
+                    let file = working_directory.join(name.replace("{id}", &id.to_string()));
+                    self.found.replica_ids.insert(file.clone(), id);
+                    self.add_named(file);
                 }
             } else {
                 self.add_named(path);
@@ -448,7 +452,7 @@ mod tests {
             text: format!("files = [{files}]"),
             ..SystemFile::default()
         };
-        let Found { code, data } = all_files(&program);
+        let Found { code, data, .. } = all_files(&program);
         [code, data].map(|files| {
             let files = files.iter().map(|path| relative(path, &program));
             // The interpreter may be installed.

@@ -130,7 +130,10 @@ async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, Stres
         .map(Arc::new)
         .map_err(ResultsError::io("write", &history))?;
     let system = plan.job.system;
-    let _ = context.check_build(system, Step::BeforeStart).await;
+    let step = Step::BeforeStart {
+        replicas: plan.job.replicas,
+    };
+    let _ = context.check_build(system, step).await;
     let starting = context
         .machines
         .start(files::spec(&plan), None, &context.data_dir);

@@ -296,8 +296,24 @@ fn must_continue(world: &World) -> bool {
 
 /// Checks the start after the user has followed an advice, and returns the messages that it serves.
 fn check_repair(repaired: &World) -> Result<BTreeSet<u64>, &'static str> {
-    let plan = plan(repaired).ok_or("the advice leads to a start")?;
-    let served = check_start(repaired, &plan)?;
+    let mut repaired = repaired.clone();
+    let mut start = plan(&repaired).ok_or("the advice leads to a start")?;
+    if !start.awaited.is_empty() {
+        // A lost member that no file lists looks like one with another launcher. The start's warning advises `recover`.
+        check_choice(&repaired, &start)?;
+        require(
+            repaired.elect(&start).is_none(),
+            "it waits only without a majority",
+        )?;
+        let started = repaired.started(&start).into_iter();
+        let newest = started.max_by_key(|up| up.end()).map(|up| up.replica);
+        repaired.prepare(&start);
+        newest
+            .and_then(|id| repaired.recover(id))
+            .ok_or("`recover` accepts the survivor")?;
+        start = plan(&repaired).ok_or("the warning leads to a start")?;
+    }
+    let served = check_start(&repaired, &start)?;
     require(served.last > 0, "the advice leads to no empty log")?;
     Ok(served.messages)
 }

@@ -150,6 +150,9 @@ pub(super) fn choices(
             "\nChoose one {kind}, because their messages cannot be merged. The order is no recommendation."
         );
     }
+    if !own_entries.is_empty() {
+        text += " A log entry is not always a message: each election adds one too.";
+    }
     for (position, remedy) in remedies.iter().enumerate() {
         text.push('\n');
         if remedies.len() > 1 {
@@ -164,10 +167,26 @@ pub(super) fn choices(
     if remedies.iter().any(|remedy| !remedy.moved_away.is_empty()) {
         text += " Keep the moved directories: they may hold messages that the cluster lacks.";
     }
+    if remedies
+        .iter()
+        .any(|remedy| moves_member_away(directories, remedy))
+    {
+        text += "\nIf the start then reports that a moved replica has stopped, replace it with `telegraft admin replace`.";
+    }
     if directories.values().any(|directory| directory.log.is_err()) {
         text += &format!("\nIf an unusable directory had newer messages, {RESTORE_ADVICE}");
     }
     text
+}
+
+/// Whether the cluster that the `remedy` serves keeps a member whose directory is gone.
+fn moves_member_away(directories: &Directories, remedy: &Remedy) -> bool {
+    let Some((_, log)) = remedy.served(directories) else {
+        return false;
+    };
+    let mut moved = remedy.moved_away.iter();
+    remedy.recovered.is_none()
+        && moved.any(|id| log.members.contains(*id) && !remedy.kept.contains_key(id))
 }
 
 /// Says what a `remedy` serves, and what it may lose.
@@ -186,7 +205,7 @@ fn remedy_text(reason: Refusal, remedy: &Remedy, own_entries: Option<u64>) -> St
         Some(count) => format!(" {count} log entries are only in this choice."),
     };
     let warning = if remedy.recovered.is_some() || !remedy.moved_away.is_empty() {
-        " ⚠ Messages that it lacks are lost."
+        " ⚠ The cluster loses the messages that only the other directories have."
     } else {
         ""
     };

@@ -94,7 +94,9 @@ impl<'a> SituationRunner<'a> {
         };
         let options = spec.options(&job.binary, None, data);
         let builds = &self.request.builds;
-        let _ = builds.step(job.system, Step::BeforeStart).await;
+        let _ = builds
+            .step(job.system, Step::BeforeStart { replicas })
+            .await;
         let started = LocalCluster::start(options).await;
         if let Err(change) = builds.step(job.system, Step::AfterStart).await {
             drop(started);
