@@ -253,12 +253,6 @@ impl Section {
         }
     }
 
-    pub(crate) fn facts(&mut self, facts: Vec<(String, Text)>) {
-        if !facts.is_empty() {
-            self.blocks.push(Block::Facts(facts));
-        }
-    }
-
     pub(crate) fn warnings(&mut self, items: Vec<Text>) {
         if !items.is_empty() {
             self.blocks.push(Block::Warnings(items));

@@ -160,7 +160,7 @@ mod tests {
     use telegraft_formats::results::SettingValue;
 
     use super::*;
-    use crate::report::document::Text;
+    use crate::report::document::{Flag, Text};
 
     #[test]
     fn numbers_keep_all_measured_digits() {

@@ -19,7 +19,7 @@ use crate::lists::{distinct, grouped_by_fit};
 use crate::number::{all_digits, sig3};
 use crate::prose::listed;
 use crate::report::context::Context;
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, ShortNote, Table, TableId, Text};
 use crate::report::wording::cells::{doubts, response_ms};
 use crate::report::wording::description::{Description, Scope};
 use crate::report::wording::english::site_name;
@@ -393,12 +393,12 @@ pub(crate) fn table_with(context: &Context<'_>, spell_site: fn(&str) -> String) 
             all_digits(to_ms(time))
         )
     }));
-    let mut caption = CAPTION.to_owned();
-    if !pairs.is_empty() {
-        caption += &format!(" RTTs: {}.", pairs.join(", "));
-    }
+    let rtts = (!pairs.is_empty()).then(|| format!("RTTs: {}.", pairs.join(", ")));
+    let caption = CAPTION.to_owned() + &rtts.as_ref().map_or_default(|rtts| format!(" {rtts}"));
     let groups: Vec<&Group<'_>> = rows.iter().map(|row| row.group).collect();
     let mut table = context.table(TableId::Places, &caption, &groups, &columns);
+    let printed_rtts = Text::default().printed_as(rtts.map(ShortNote::Caveat));
+    table.caption = table.caption.then(printed_rtts);
     table.set_up = set_up(context, &groups);
     if is_unreliable(&rows) {
         table.notes.push(Text::plain(UNRELIABLE));

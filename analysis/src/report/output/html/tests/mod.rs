@@ -148,7 +148,8 @@ fn text_from_files_is_escaped() {
     ]);
     table.notes.push(Text::plain(HOSTILE));
     section.table(table);
-    section.facts(vec![(HOSTILE.to_owned(), Text::plain(HOSTILE))]);
+    let facts = vec![(HOSTILE.to_owned(), Text::plain(HOSTILE))];
+    section.blocks.push(Block::Facts(facts));
     section.blocks.push(Block::Links(vec![Link {
         section: ("speed".to_owned(), HOSTILE.to_owned()),
         text: Text::plain(HOSTILE),
