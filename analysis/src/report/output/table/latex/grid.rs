@@ -130,6 +130,13 @@ impl Grid {
         }
     }
 
+    /// Whether a row has all the labels of the row above.
+    pub(super) fn has_rows_with_equal_labels(&self) -> bool {
+        let repeats =
+            |label: &GridColumn, row: usize| label.cells[row].text == label.cells[row - 1].text;
+        (1..self.row_count).any(|row| self.labels.iter().all(|label| repeats(label, row)))
+    }
+
     pub(super) fn has_intervals_below(&self) -> bool {
         let mut below = self.values.iter().flat_map(|column| &column.below);
         below.any(|interval| !interval.is_empty())

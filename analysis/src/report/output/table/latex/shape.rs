@@ -93,24 +93,25 @@ impl<'a> Shape<'a> {
         let (moved, kept): (Vec<usize>, Vec<usize>) =
             (0..labels.len()).partition(|at| order[..moved_labels].contains(at));
         let moved: Vec<&GridColumn> = moved.iter().map(|at| &grid.labels[*at]).collect();
-        let kept: Vec<SizedColumn<'a>> = kept.iter().map(|at| labels[*at].clone()).collect();
+        let mut kept: Vec<SizedColumn<'a>> = kept.iter().map(|at| labels[*at].clone()).collect();
         let headings = Rc::new(RowHeadings::new(&moved, grid.row_count));
         let values: Vec<SizedColumn<'a>> = grid.values.iter().map(SizedColumn::new).collect();
+        let mut parts = split_evenly(&kept, &values, line_width);
+        // Where the labels cannot match the rows of two panels, the first value is repeated too.
+        if parts.len() > 1
+            && grid.has_rows_with_equal_labels()
+            && values[1].column.kind != ColumnKind::Interval
+        {
+            kept.push(values[0].clone());
+            parts = split_evenly(&kept, &values[1..], line_width);
+        }
         let panel = |values| {
-            Panel::new(
-                kept.clone(),
-                values,
-                Rc::clone(&headings),
-                grid.row_count,
-                line_width,
-            )
+            let headings = Rc::clone(&headings);
+            Panel::new(kept.clone(), values, headings, grid.row_count, line_width)
         };
         Shape {
             grid,
-            panels: split_evenly(&kept, &values, line_width)
-                .into_iter()
-                .map(panel)
-                .collect(),
+            panels: parts.into_iter().map(panel).collect(),
         }
     }
 

@@ -171,3 +171,17 @@ fn quantities_in_texts_go_through_siunitx_and_names_do_not() {
     let row = r"1,500 & etcd 3.5, \num{1024} clients & 1 & Xeon 6338, \num{0.25} ms \\";
     assert!(text.contains(row), "{text}");
 }
+
+#[test]
+fn panels_repeat_the_first_value_if_the_labels_are_equal() {
+    let mut columns = vec![Column::text("name", "name")];
+    columns.extend(vec![Column::number("n", "n", ""); 14]);
+    let mut table = Table::new("t", Text::default(), &columns);
+    for row in 0..30 {
+        let values = (0..14).map(|column| Cell::count(value(row, column)));
+        table.row([Cell::text("a")].into_iter().chain(values).collect());
+    }
+    let text = table.latex();
+    assert_eq!(count(&text, &value(29, 0).to_string()), 2, "{text}");
+    assert_eq!(count(&text, &value(29, 1).to_string()), 1, "{text}");
+}
