@@ -1,5 +1,7 @@
 //! The report of one experiment, as if no other had been given.
 
+use telegraft_formats::results::{Environment, Testbed};
+
 use crate::report::context::{Context, Design};
 use crate::report::document::{Document, TableId};
 use crate::report::keys::Configurations;
@@ -24,6 +26,8 @@ pub(crate) struct OwnReport {
     /// Whether a key that fits several rows means the main configuration.
     pub(crate) is_built_in_suite: bool,
     pub(crate) configurations: Configurations,
+    /// The machine, the build and the hosts of each directory that has recorded them.
+    pub(crate) machines: Vec<(Environment, Option<Testbed>)>,
     pub(crate) summary: Summary,
     pub(crate) document: Document,
     /// Its result in short, for a list of experiments. There is at least one text.
@@ -40,8 +44,12 @@ impl OwnReport {
         document.edit_tables(&|table| {
             table.key_comments = key_comments(&entry.name.id, table, is_built_in_suite);
         });
+        let sources = context.data.sources.iter();
+        let machines =
+            sources.filter_map(|one| Some((one.environment.clone()?, one.testbed.clone())));
         OwnReport {
             is_built_in_suite,
+            machines: machines.collect(),
             name: entry.name.readable.clone(),
             is_search: context.data.has_search(),
             id: entry.name.id.clone(),

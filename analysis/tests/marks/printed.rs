@@ -1,10 +1,12 @@
 //! A table that is handed in prints short notes, and among them all that changes what a value means.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use telegraft_analysis::report::query::{Query, TableFormat, TableLayout};
+use telegraft_analysis::report::{self, Arguments, ForeignReport};
+use telegraft_import::Choices;
 use telegraft_test_support::{copy_results, has_program, set_cells};
 
 use super::{Flaw, result, rows};
@@ -22,16 +24,17 @@ fn table(query: &Query, format: TableFormat) -> String {
     String::from_utf8(query.table(&layout).unwrap().bytes).unwrap()
 }
 
+fn without_comments(latex: &str) -> String {
+    let lines = latex.lines().filter(|line| !line.starts_with('%'));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
 /// Returns a table in LaTeX and in Markdown, without the comments.
 fn printed(query: &Query) -> [String; 2] {
-    let latex = table(query, TableFormat::Latex);
-    let latex: Vec<&str> = latex
-        .lines()
-        .filter(|line| !line.starts_with('%'))
-        .collect();
+    let latex = without_comments(&table(query, TableFormat::Latex));
     let markdown = table(query, TableFormat::Markdown);
     let (markdown, _) = markdown.split_once("<!--").unwrap();
-    [latex.join("\n"), markdown.to_owned()]
+    [latex, markdown.to_owned()]
 }
 
 fn assert_prints(query: &Query, words: &str, is_printed: bool) {
@@ -132,6 +135,49 @@ fn unpaired_ratios_two_machines_and_left_out_runs_are_printed() {
         |_, row| row.iter().any(|cell| cell == "variant-1-t1"),
     );
     assert_prints(&ratios(&[&first]), "Invalid", true);
+}
+
+#[test]
+fn a_joined_table_prints_the_draft_of_one_experiment_and_a_second_build() {
+    let dir = result("mine", Flaw::None, 5_000);
+    let [first, second] = ["results", "later"].map(|name| dir.path().join(name));
+    copy_results(&first, &second);
+    let joined = || {
+        let words = [("one", &first), ("two", &second)]
+            .map(|(name, path)| PathBuf::from(format!("{name}={}", path.display())));
+        let out = tempfile::tempdir().unwrap();
+        let draft = report::draft(&Arguments::parse(&words).unwrap(), &[]).unwrap();
+        draft.write(out.path()).unwrap();
+        without_comments(&fs::read_to_string(out.path().join("tables/throughput.tex")).unwrap())
+    };
+    edit(&second.join("suite.toml"), |text| {
+        format!("draft = true\n{text}")
+    });
+    let latex = joined();
+    let draft = latex.lines().find(|line| line.contains("draft"));
+    assert!(draft.is_some_and(|line| line.contains("two: ")), "{latex}");
+    assert!(!latex.contains("Machines"), "{latex}");
+    edit(&second.join("environment.json"), |text| {
+        text.replace("\"release\"", "\"debug\"")
+    });
+    assert!(joined().contains("Machines"));
+}
+
+#[test]
+fn the_table_of_a_request_log_prints_that_it_counts_only_successes() {
+    let dir = tempfile::tempdir().unwrap();
+    let paths = [dir.path().join("log.csv")];
+    let mut log = "timeStamp,elapsed,label,success\n".to_owned();
+    for nth in 0..400_u64 {
+        let start_ms = 1_700_000_000_000 + 50 * nth;
+        log += &format!("{start_ms},{},get,{}\n", 5 + nth % 7, nth % 10 != 0);
+    }
+    fs::write(&paths[0], log).unwrap();
+    let out = dir.path().join("report");
+    let report = ForeignReport::of_tables(&paths, &Choices::default()).unwrap();
+    report.write(&out).unwrap();
+    let latex = without_comments(&fs::read_to_string(out.join("tables/aggregate.tex")).unwrap());
+    assert!(latex.contains("only successes"), "{latex}");
 }
 
 #[test]

@@ -271,10 +271,12 @@ fn a_saved_table_or_plot_has_the_mark_and_its_reason_only_if_it_shows_that_row()
     let path = dir.path().join("mine.csv");
     write_runs(&path, "error_rate", "0% 0% 31%");
     let markdown = saved_table(&query(&path), TableFormat::Markdown);
-    let marked: Vec<&str> = markdown.lines().filter(|line| line.contains('⚠')).collect();
+    let (printed, comment) = markdown.split_once("<!--").unwrap();
+    let marked: Vec<&str> = printed.lines().filter(|line| line.contains('⚠')).collect();
     assert_eq!(marked.len(), 2, "{markdown}");
     assert!(marked[0].contains("512") && marked[0].contains("⚠ 7,180"));
-    assert!(marked[1].contains("is 31% in the worst run: 512 clients."));
+    assert!(marked[1].contains("is 31% in the worst run."));
+    assert!(comment.contains("is 31% in the worst run: 512 clients."));
     let latex = saved_table(&query(&path), TableFormat::Latex);
     let (rows, notes) = latex.split_once("\\bottomrule").unwrap();
     assert!(

@@ -1,10 +1,14 @@
 //! Joins the tables that have the same name in the reports of several experiments.
 
 use super::by_experiment;
+use crate::input::machine_and_build::{same, same_hosts};
 use crate::lists::distinct;
 use crate::prose::listed;
-use crate::report::document::{Cell, Column, EXPERIMENT_COLUMN, Role, Table, Text, qualified};
+use crate::report::document::{
+    Cell, Column, EXPERIMENT_COLUMN, Role, ShortNote, Table, Text, qualified,
+};
 use crate::report::single_experiment::OwnReport;
+use crate::report::wording::machine::MACHINES_DIFFER;
 
 /// Returns a table with the rows of `tables`. It has their columns, and then one for the experiment.
 /// `all` also has the experiments that lack this table.
@@ -13,15 +17,20 @@ pub(super) fn joined(tables: &[(&OwnReport, &Table)], all: &[OwnReport]) -> Tabl
     let columns = columns(tables);
     let has_one_caption = tables
         .iter()
-        .all(|(_, table)| table.caption == first.caption);
+        .all(|(_, table)| long_caption(table) == long_caption(first));
     let has_one_title = tables
         .iter()
         .all(|(_, table)| table.own_title == first.own_title);
     let mut joined = Table::new(&first.name, Text::default(), &columns);
     joined.output = first.output;
     if has_one_caption {
-        joined.caption = first.caption.clone();
+        joined.caption = long_caption(first);
     }
+    let mut printed = short_notes(tables);
+    if have_several_machines(tables) {
+        printed.push(ShortNote::Caveat(MACHINES_DIFFER.to_owned()));
+    }
+    joined.caption = joined.caption.then(Text::default().printed_as(printed));
     if has_one_title {
         joined.own_title = first.own_title.clone();
     }
@@ -30,7 +39,7 @@ pub(super) fn joined(tables: &[(&OwnReport, &Table)], all: &[OwnReport]) -> Tabl
         append(&mut joined, report, table);
         let title = table.own_title.as_ref().filter(|_| !has_one_title);
         let title = title.map(|title| Text::plain(format!("{title}.")));
-        let caption = (!has_one_caption).then(|| table.caption.clone().defining());
+        let caption = (!has_one_caption).then(|| long_caption(table));
         let conditions = (!table.conditions.is_empty())
             .then(|| Text::plain(format!("Conditions: {}.", table.conditions)).defining());
         let own = title.into_iter().chain(caption).chain(table.notes.clone());
@@ -56,6 +65,43 @@ pub(super) fn joined(tables: &[(&OwnReport, &Table)], all: &[OwnReport]) -> Tabl
         joined.notes.push(Text::plain(note));
     }
     joined
+}
+
+/// Returns the caption without its short notes. Equal captions may differ in these, as that of a draft does.
+fn long_caption(table: &Table) -> Text {
+    let mut caption = table.caption.clone().defining();
+    caption.retain_short_notes(|_| false);
+    caption
+}
+
+/// Returns the short notes of the captions. If they differ, each names its experiments.
+fn short_notes(tables: &[(&OwnReport, &Table)]) -> Vec<ShortNote> {
+    let notes_of = |text: &Text| text.short_notes().unwrap_or_default().to_vec();
+    let mut lists = distinct(tables.iter().map(|(_, table)| notes_of(&table.caption)));
+    if lists.len() == 1 {
+        return lists.swap_remove(0);
+    }
+    let mut texts = Vec::new();
+    for &(report, table) in tables {
+        for note in notes_of(&table.caption) {
+            let text = Text::plain(note.text());
+            if !note.text().is_empty() {
+                texts.push((&*report.name, text.printed_as([note])));
+            }
+        }
+    }
+    let attributed = by_experiment(texts, tables.len());
+    attributed.iter().flat_map(notes_of).collect()
+}
+
+fn have_several_machines(tables: &[(&OwnReport, &Table)]) -> bool {
+    let mut machines = tables.iter().flat_map(|(report, _)| &report.machines);
+    let Some((first, first_hosts)) = machines.next() else {
+        return false;
+    };
+    machines.any(|(other, hosts)| {
+        !same(Some(first), Some(other)) || !same_hosts(first_hosts.as_ref(), hosts.as_ref())
+    })
 }
 
 /// The columns that name a row in any table come first. Readers see all of these, because a column that

@@ -87,20 +87,31 @@ impl Table {
             .collect()
     }
 
-    /// Returns the labels of the rows in which a cell has this symbol.
-    pub(crate) fn rows_with(&self, symbol: char) -> Vec<String> {
-        let rows = self.rows.iter();
-        let rows = rows.filter(|row| row.iter().any(|cell| cell.symbols().contains(&symbol)));
-        let label = |row: &Vec<Cell>| {
-            let labels = self.columns.iter().zip(row).take(self.label_columns());
-            let known = labels.filter(|(_, cell)| **cell != Cell::Unknown);
-            let phrases = known.map(|(column, cell)| match cell.unmarked() {
-                Cell::Number(number) => format!("{} {number}", column.header),
-                cell => cell.shown(),
-            });
-            join_non_empty(phrases, ", ")
-        };
-        rows.map(label).collect()
+    /// Names the cells that have this symbol: by their row, and by their column too if the row has
+    /// cells with only other symbols.
+    pub(crate) fn cells_with(&self, symbol: char) -> Vec<String> {
+        let mut names = Vec::new();
+        for row in &self.rows {
+            let marked = (0..row.len()).filter(|at| !row[*at].symbols().is_empty());
+            let (own, others): (Vec<usize>, Vec<usize>) =
+                marked.partition(|at| row[*at].symbols().contains(&symbol));
+            for at in own {
+                let needs_column = !others.is_empty() && at >= self.label_columns();
+                let column = text_if(needs_column, self.columns[at].header.to_string());
+                names.push(join_non_empty([self.row_label(row), column], ", "));
+            }
+        }
+        distinct(names)
+    }
+
+    fn row_label(&self, row: &[Cell]) -> String {
+        let labels = self.columns.iter().zip(row).take(self.label_columns());
+        let known = labels.filter(|(_, cell)| **cell != Cell::Unknown);
+        let phrases = known.map(|(column, cell)| match cell.unmarked() {
+            Cell::Number(number) => format!("{} {number}", column.header),
+            cell => cell.shown(),
+        });
+        join_non_empty(phrases, ", ")
     }
 
     fn marks(&self) -> Vec<Mark> {

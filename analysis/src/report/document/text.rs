@@ -41,6 +41,11 @@ impl ShortNote {
         ))
     }
 
+    pub(crate) fn text(&self) -> &str {
+        let (ShortNote::SetUp(text) | ShortNote::Trials(text) | ShortNote::Caveat(text)) = self;
+        text
+    }
+
     fn text_mut(&mut self) -> &mut String {
         let (ShortNote::SetUp(text) | ShortNote::Trials(text) | ShortNote::Caveat(text)) = self;
         text

@@ -2,6 +2,8 @@
 
 use std::iter::once;
 
+use telegraft_formats::settings::Setting;
+
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::input::run::Run;
@@ -9,6 +11,7 @@ use crate::lists::{distinct, grouped_by};
 use crate::number::Number;
 use crate::report::context::Context;
 use crate::report::document::{Cell, Column, Table, Text};
+use crate::report::wording::description::sites::has_slow_disk;
 
 /// The TABLE of these keys. No report shows that table.
 pub(crate) const SET_UP: &str = "set-up";
@@ -42,6 +45,10 @@ impl Property {
                 .collect()
         };
         match self {
+            // Its default singles out no replica unless there is a slow disk.
+            Property::Setting(Key::Of(Setting::SlowReplica)) if !has_slow_disk(group.config()) => {
+                vec![Cell::Unknown]
+            }
             Property::Setting(key) => vec![
                 key.value(group)
                     .as_ref()

@@ -8,7 +8,7 @@ use super::request_notes::TIME_ADVICE;
 use super::tables::{setting_cell, setting_column};
 use super::{marks, notes, throughput_notes};
 use crate::prose::{join_non_empty, text_if};
-use crate::report::document::{Cell, Column, Doubt, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Doubt, ShortNote, Table, TableId, Text};
 use crate::report::query::dataset::without_interval;
 use crate::report::wording::units::Units;
 
@@ -121,10 +121,10 @@ fn caption(requests: &Requests, aggregates: &[Aggregate]) -> Text {
     let has_total = aggregates.iter().any(|row| row.all_samplers.is_some());
     let total = format!("\"{ALL_SAMPLERS}\" includes any transactions and sub-samples.");
     let sentences = [
-        counted,
+        counted.clone(),
         span.to_owned(),
         text_if(has_total, total),
         "A p99 needs 100 requests.".to_owned(),
     ];
-    Text::parse(&join_non_empty(sentences, " "))
+    Text::parse(&join_non_empty(sentences, " ")).then(ShortNote::Caveat(counted).into())
 }

@@ -39,8 +39,7 @@ impl Context<'_> {
         let mut caption = Text::parse(caption)
             .then(trials::in_caption(groups))
             .then(machine::caveats(self.data, &runs));
-        let has_ratios = columns.iter().any(|column| column.key.contains("ratio"));
-        if has_ratios && spans_directories(groups) {
+        if columns.iter().any(is_ratio) && spans_directories(groups) {
             caption = caption.then(ShortNote::Caveat(UNPAIRED.to_owned()).into());
         }
         Table {
@@ -79,6 +78,10 @@ pub(crate) fn kind_of_trials(groups: &[&Group<'_>]) -> &'static str {
     }
 }
 
+fn is_ratio(column: &Column) -> bool {
+    column.key.split('_').any(|word| word == "ratio")
+}
+
 fn spans_directories(groups: &[&Group<'_>]) -> bool {
     distinct(groups.iter().map(|group| group.directory())).len() > 1
 }
@@ -111,4 +114,16 @@ pub(crate) fn excluded_runs_note(groups: &[&Group<'_>]) -> Option<Text> {
         counted.clone()
     };
     Some(Text::warning(whole).printed_as([ShortNote::Caveat(counted)]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_duration_is_no_ratio() {
+        let keys = ["ratio", "p99_ratio_95", "duration_s", "operations"];
+        let are_ratios = keys.map(|key| is_ratio(&Column::number(key, key, "")));
+        assert_eq!(are_ratios, [true, true, false, false]);
+    }
 }

@@ -11,6 +11,9 @@ use crate::prose::join_non_empty;
 use crate::report::document::text::one_line;
 use crate::report::document::{ShortNote, Text};
 
+/// The caveat of a table whose values come from several machines or builds.
+pub(crate) const MACHINES_DIFFER: &str = "Machines or builds differ.";
+
 /// What separates the parts of a line.
 const SEPARATOR: &str = " · ";
 
@@ -77,7 +80,7 @@ pub(crate) fn caveats(data: &Data, runs: &[&Run]) -> Text {
     let caveats = present([
         come_from("a quick draft", |source| source.options.draft),
         come_from("a debug build", is_debug_build),
-        (machines.len() > 1).then(|| "Machines or builds differ.".to_owned()),
+        (machines.len() > 1).then(|| MACHINES_DIFFER.to_owned()),
     ]);
     Text::default().printed_as(caveats.into_iter().map(ShortNote::Caveat))
 }

@@ -1,6 +1,5 @@
 //! Writes tables as Markdown.
 
-use crate::lists::distinct;
 use crate::prose::{join_non_empty, text_if, up_to};
 use crate::report::document::text::escape;
 use crate::report::document::{ColumnKind, Mark, Table, Text};
@@ -8,18 +7,18 @@ use crate::report::document::{ColumnKind, Mark, Table, Text};
 /// The first line of the comment below a table that is handed in.
 pub(crate) const NOTES_COMMENT: &str = "<!-- The notes in full:";
 
-/// The most rows that the explanation of a mark names.
-const MAX_NAMED_ROWS: usize = 6;
+/// The most rows or cells that the explanation of a mark names.
+const MAX_NAMED: usize = 6;
 
 impl Table {
     /// Returns the table for a user's own text: with its title and its short notes. A comment has the
     /// notes in full.
     pub(crate) fn markdown_to_hand_in(&self) -> String {
         let notes = self.short_notes();
-        // All kinds of marks share one sign here, so only their rows tell them apart.
-        let names_rows = notes.marks.len() > 1;
+        // All kinds of marks share one sign here, so only the names of their cells tell them apart.
+        let names_cells = notes.marks.len() > 1;
         let marks = notes.marks.iter();
-        let marks = marks.map(|mark| self.explanation(mark, names_rows));
+        let marks = marks.map(|mark| self.explanation(mark, names_cells));
         let caveats = marks.chain(notes.caveats).map(|text| text.markdown());
         let title = escape(self.title());
         let parts = [
@@ -33,10 +32,10 @@ impl Table {
         join_non_empty(parts, "\n\n") + "\n"
     }
 
-    fn explanation(&self, mark: &Mark, names_rows: bool) -> Text {
-        let rows = up_to(MAX_NAMED_ROWS, distinct(self.rows_with(mark.symbol)));
-        let rows = text_if(names_rows && !rows.is_empty(), format!(": {rows}"));
-        Text::warning(format!("{}{rows}.", mark.reason))
+    fn explanation(&self, mark: &Mark, names_cells: bool) -> Text {
+        let cells = up_to(MAX_NAMED, self.cells_with(mark.symbol));
+        let cells = text_if(names_cells && !cells.is_empty(), format!(": {cells}"));
+        Text::warning(format!("{}{cells}.", mark.reason))
     }
 
     /// Returns the table without caption and notes.
@@ -72,12 +71,30 @@ fn comment(texts: &[Text]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::document::{Cell, Column};
+    use crate::report::document::{Cell, Column, Flag};
 
     #[test]
     fn text_cannot_break_out_of_the_comment() {
         let text = comment(&[Text::plain("a --> b --!> c"), Text::code("-->")]);
         assert_eq!(text.find('>'), Some(text.len() - 1), "{text}");
+    }
+
+    #[test]
+    fn different_marks_in_one_row_name_their_columns() {
+        let columns = [
+            Column::text("run", "run"),
+            Column::number("a", "left", ""),
+            Column::number("b", "right", ""),
+        ];
+        let marked = |flag| Cell::number(Some(1.0)).marked(flag);
+        let mut table = Table::new("t", Text::default(), &columns);
+        for (run, right) in [("one", Flag::FewSamples), ("two", Flag::InvalidRuns)] {
+            let left = marked(Flag::InvalidRuns);
+            table.row(vec![Cell::text(run), left, marked(right)]);
+        }
+        let text = table.markdown_to_hand_in();
+        assert!(text.contains("samples: one, right."), "{text}");
+        assert!(text.contains("left out: one, left; two."), "{text}");
     }
 
     #[test]

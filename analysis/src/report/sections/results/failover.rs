@@ -10,7 +10,7 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::input::op::ALL;
 use crate::input::run::Run;
-use crate::lists::{distinct, grouped_by};
+use crate::lists::{distinct, grouped_by, present};
 use crate::number::{Number, sig3};
 use crate::prose::{capitalized, listed, span, text_if};
 use crate::report::context::{Context, MAIN_CLUSTER_SIZE, keep_first_directory};
@@ -229,8 +229,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         + &text_if(lacks_writes, NO_WRITES_CAPTION)
         + &text_if(has_catch_ups, CATCH_UP_CAPTION);
     table.prepend_caption(&caption);
-    if has_unknown {
-        let caveat = ShortNote::Caveat("Trials with an unknown outage are left out.".to_owned());
+    let caveats = present([
+        has_trials_without_outage.then_some("Trials without an outage count as 0 ms."),
+        has_unknown.then_some("Trials with an unknown outage are left out."),
+    ]);
+    for caveat in caveats {
+        let caveat = ShortNote::Caveat(caveat.to_owned());
         table.caption = table.caption.then(caveat.into());
     }
     // Most columns concern only some faults.

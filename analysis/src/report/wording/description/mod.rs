@@ -14,7 +14,7 @@
 mod merge;
 mod names;
 mod shorten;
-pub(super) mod sites;
+pub(crate) mod sites;
 mod statement;
 
 use std::fmt;

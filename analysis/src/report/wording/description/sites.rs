@@ -112,7 +112,7 @@ fn site_list(sites: &[&str]) -> String {
     listed(sites.iter().copied().map(site_name), "and")
 }
 
-pub(super) fn has_slow_disk(row: &RunLine) -> bool {
+pub(crate) fn has_slow_disk(row: &RunLine) -> bool {
     row.places()
         .is_some_and(|places| places.slow_disk().is_some())
 }

@@ -74,17 +74,17 @@ impl Grid {
     pub(super) fn transposed(table: &Table, position: IntervalPosition) -> Grid {
         let measures = measures(table);
         let labels = &table.columns[..label_count(table)];
-        let titles = measures.iter().map(|one| title(&table.columns[one.value]));
+        let columns: Vec<&Column> = measures
+            .iter()
+            .map(|one| &table.columns[one.value])
+            .collect();
+        let titles = columns.iter().map(|column| row_title(column, &columns));
         let mut stub = GridColumn::new(ColumnKind::Text, titles.collect());
         let mut span = Content::default();
         match labels {
             [only] if table.rows.len() > 1 => span = title(only),
             _ => stub.head = labels.iter().map(title).collect(),
         }
-        let columns: Vec<&Column> = measures
-            .iter()
-            .map(|one| &table.columns[one.value])
-            .collect();
         if let Some(heading) = shared_heading(&columns).filter(|_| stub.head.is_empty())
             && shared_unit(&columns).is_some()
         {
@@ -281,6 +281,16 @@ fn heading(column: &Column, text: &str) -> Content {
 
 fn title(column: &Column) -> Content {
     heading(column, &column.title())
+}
+
+/// Names a column that has become a row. A title that several have, such as `ratio`, gets its group's heading.
+fn row_title(column: &Column, all: &[&Column]) -> Content {
+    let own = column.title();
+    let is_shared = all.iter().filter(|other| other.title() == own).count() > 1;
+    match &column.group {
+        Some(group) if is_shared => Content::plain(&format!("{} {own}", group.heading)),
+        _ => title(column),
+    }
 }
 
 fn member(column: &Column) -> Content {

@@ -48,6 +48,21 @@ fn table(label: &str, rows: usize, metrics: usize) -> Table {
 }
 
 #[test]
+fn ratios_that_become_rows_name_their_metrics() {
+    let columns = [
+        Column::text("name", "name"),
+        Column::number("a_ratio", "ratio", "").in_group("p50", "ratio"),
+        Column::number("b_ratio", "ratio", "").in_group("p99", "ratio"),
+    ];
+    let mut table = Table::new("t", Text::default(), &columns);
+    let ratio = Cell::number(Some(2.0));
+    table.row(vec![Cell::text("a"), ratio.clone(), ratio]);
+    let grid = grid::Grid::transposed(&table, grid::IntervalPosition::Below);
+    let titles = grid.labels[0].cells.iter().map(|cell| cell.text.as_str());
+    assert_eq!(titles.collect::<Vec<_>>(), ["p50 ratio", "p99 ratio"]);
+}
+
+#[test]
 fn every_shape_has_each_value_once_and_in_one_tabular_with_its_interval() {
     for label in ["a", &"a long label ".repeat(7)] {
         for (rows, metrics) in [(1, 1), (1, 30), (3, 9), (5, 2), (8, 9), (90, 1), (90, 7)] {
