@@ -294,7 +294,7 @@ fn paper(args: &Args, arguments: &Arguments, out: &Path) -> Result<Exit, Failure
         let main = out.join("main.tex");
         if paper.is_new {
             say!(
-                "Paper: {}. Fill its gaps, which are marked with \\gap.",
+                "Paper: {}. Replace each \\gap that its PDF shows.",
                 main.display()
             );
         } else {

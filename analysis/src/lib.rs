@@ -95,8 +95,8 @@ pub enum AnalysisError {
     /// The author's text in a paper is about another main system than the results.
     #[error(
         "the paper was not changed, because with {system} as its main system the PDF would lose your \
-         text in {passages}: give the former results, write this paper into another directory, or \
-         move that text out of its \\ifdefined"
+         text in {passages}: give the same result directories as before, give --paper another \
+         directory, or move that text out of its \\ifdefined"
     )]
     HidesPassages {
         /// The main system of the results.

@@ -69,8 +69,9 @@ impl Project {
 
     fn notes_on_kept_sections(&self, line: &str) -> Vec<String> {
         let mut notes = self.generate(line).1.left_out;
-        notes.retain(|note| note.starts_with("Your text keeps"));
-        notes
+        notes.retain(|note| note.starts_with("These parts stay"));
+        let sections = notes.iter().flat_map(|note| note.lines().skip(1));
+        sections.map(str::to_owned).collect()
     }
 }
 
@@ -203,6 +204,22 @@ fn a_paper_without_the_authors_text_equals_a_new_one() {
         });
         assert!(project.generate("sizes delays").0 == new, "{line}");
     }
+}
+
+#[test]
+fn words_of_the_template_under_another_condition_are_no_passage() {
+    let project = project();
+    project.generate("elections");
+    // As in a paper of 0.2.0.
+    let heading = "\\subsubsection{How long does an election take?}\n";
+    project.edit_main(|text| {
+        let start = "\\ifdefined\\HasElections\n";
+        assert!(text.contains(start) && text.contains(heading));
+        let text = text.replace(heading, "");
+        text.replace(start, &format!("{start}{heading}"))
+    });
+    assert!(generated(&project.out())["values.tex"].contains("\\HasElections"));
+    assert!(project.notes_on_kept_sections("sizes delays").is_empty());
 }
 
 #[test]

@@ -69,7 +69,10 @@ fn single_comparison<'e>(
 ) -> Option<&'e Experiment> {
     let subject = |experiment: &Experiment| systems.subject(&experiment.directories);
     let all = || experiments.iter().enumerate();
-    let (first_index, first) = all().min_by_key(|(_, one)| systems.rank(subject(one)))?;
+    // A rank would let a later stress run decide.
+    let directories = experiments.iter().flat_map(|one| &one.directories);
+    let main = systems.subject(&directories.copied().collect::<Vec<_>>());
+    let (first_index, first) = all().find(|(_, one)| subject(one) == main)?;
     let mut others = all().filter(|(at, _)| *at != first_index);
     let repeats = |other: &Experiment| {
         other.name.is_none()

@@ -27,7 +27,7 @@ use crate::input::data::Data;
 use crate::input::gather::Directories;
 use crate::input::precedence;
 use crate::input::suite::Coverage;
-use crate::input::system::Subject;
+use crate::input::system::{Subject, has_system_file};
 use crate::report::context::Context;
 use crate::report::sections::finding::{self, Finding};
 use crate::{AnalysisError, MAX_EXPERIMENTS};
@@ -64,7 +64,7 @@ impl Entry {
 
     /// Returns what its sections are made from, with its subject and its design.
     pub(crate) fn context(&self) -> Context<'_> {
-        let mut context = if self.has_attachments() {
+        let mut context = if self.has_attachments() && !self.compares_only_programs() {
             Context::new(&self.data)
         } else {
             Context::of_experiment(&self.data)
@@ -80,6 +80,13 @@ impl Entry {
         } else {
             finding::findings(context)
         }
+    }
+
+    /// Such programs repeat one experiment, so a sweep may begin in the directory of any of them.
+    fn compares_only_programs(&self) -> bool {
+        let rows = || self.data.runs.iter().map(|run| run.config());
+        rows().all(|row| has_system_file(row))
+            && rows().any(|row| row.system.as_str() != self.subject().name())
     }
 
     fn has_runs_of(&self, system: &Subject) -> bool {

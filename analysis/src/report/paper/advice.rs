@@ -9,7 +9,7 @@ use super::Results;
 use super::author::{AuthorFiles, Manuscript, Role};
 use super::experiments::subsection::Experiment;
 use super::latex::GENERATED;
-use super::passages::Kept;
+use super::passages::{Kept, Passage};
 use super::questions::PaperSection;
 use crate::input::arguments::Arguments;
 use crate::input::data::Data;
@@ -89,7 +89,7 @@ pub(super) fn on_other_systems(results: &Results<'_>) -> Vec<String> {
         _ if results.questions.context.design != Design::Stress => {
             ", whose experiment answers the questions"
         }
-        Subject::Program(_) => ", the last of your programs in the newest directory",
+        Subject::Program(_) => ", the program that you ran last",
         Subject::Telegraft | Subject::Peer(_) => "",
     };
     let main_system = format!("The paper's main system is {}{reason}.", subject.name());
@@ -179,24 +179,26 @@ pub(super) fn on_passages(
     sections: &[PaperSection],
     experiments: &[Experiment<'_>],
 ) -> Vec<String> {
-    let mut notes = Vec::new();
-    for passage in &kept.passages {
-        let section = sections
-            .iter()
-            .find(|one| one.is_shown_by(&passage.overruled));
+    let line = |passage: &Passage| {
+        let mut sections = sections.iter();
+        let section = sections.find(|one| one.is_shown_by(&passage.overruled));
         let state = match section.filter(|section| section.is_kept) {
             Some(section) => match &section.referred(experiments)[..] {
-                [] => "The current results have no measurements for it. ".to_owned(),
+                [] => " has no measurements".to_owned(),
                 referred => {
                     let names = listed(referred.iter().map(|one| &one.name.id), "and");
-                    format!("It now refers to the results of {names}. ")
+                    format!(" refers to the results of {names}")
                 }
             },
             None => String::new(),
         };
+        format!("\n  {}{state}", passage.place)
+    };
+    let mut notes = Vec::new();
+    if !kept.passages.is_empty() {
+        let lines: String = kept.passages.iter().map(line).collect();
         notes.push(format!(
-            "Your text keeps {} in the paper. {state}Check that the text and its \\refs still fit.",
-            passage.place
+            "These parts stay in the paper only because you wrote in them. Check that your text and its \\refs still fit:{lines}"
         ));
     }
     if !kept.unshown.is_empty() {

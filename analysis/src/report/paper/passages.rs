@@ -1,7 +1,7 @@
 //! Keeps the author's passages in the PDF. `main.tex` hides a section whose switch is not set, so a
 //! passage there overrules the results.
 //!
-//! A passage is text in a conditional that the template does not have there. It is kept if the last
+//! A passage is text in a conditional that no conditional of the template has. It is kept if the last
 //! paper showed it, or if it has replaced a `\gap`.
 //!
 //! ⚠ If the template's conditional text is reworded, the last release's wording counts as a passage.
@@ -149,7 +149,8 @@ fn read<'f>(
         let branch = fragment.conditions.last();
         let original = branch.and_then(|branch| template.get(branch));
         let words = format!(" {} ", fragment.text);
-        let is_passage = branch.is_some() && !original.is_some_and(|text| text.contains(&words));
+        // An older template may have had the same words under another condition.
+        let is_passage = branch.is_some() && !template.values().any(|text| text.contains(&words));
         let gaps = |text: Option<&String>| text.map_or(0, |text| text.matches(GAP).count());
         let lacks_gap = gaps(branch.and_then(|branch| written.get(branch))) < gaps(original);
         Written {

@@ -10,8 +10,8 @@ use telegraft_test_support::{ensure_column, set_cells};
 use super::{json, report};
 use crate::data;
 use crate::fixtures::sweep;
-use crate::paper::experiments::{delays, names, results, set_size, sizes};
-use crate::paper::revising::Project;
+use crate::paper::experiments::{Edit, delays, names, results, set_size, sizes};
+use crate::paper::revising::{Project, set_clients};
 use crate::paper::subject::program_variant;
 
 /// Gives the runs of a directory to a system, on a day of one month. An unknown name is a user's program.
@@ -127,6 +127,21 @@ fn a_program_is_compared_with_the_closest_experiment_which_keeps_its_section() {
     let [first, last] = ["mine sizes", "sizes mine"].map(|line| report(root, line));
     assert!(json(&first).get("experiments").is_none());
     assert_eq!(first.report(), last.report());
+}
+
+#[test]
+fn a_sweep_of_two_versions_is_about_the_newer_one_also_beside_a_later_stress_run() {
+    let project = Project::new();
+    let root = project.root();
+    for (version, day) in [("v1", 1), ("v2", 2)] {
+        let edits: [Edit; 2] = [|row| set_clients(row, 5), |row| set_clients(row, 6)];
+        measured_by(&results(root, version, &edits), version, day);
+    }
+    stress_run(root, "retest", "stress/five", "v1", 3);
+    // Only a sweep has this table.
+    assert!(json(&report(root, "v1 v2"))["tables"]["results"].is_object());
+    let beside = json(&report(root, "v1 v2 retest"));
+    assert_eq!(experiments(&beside), ["retest", "v2"]);
 }
 
 #[test]

@@ -331,7 +331,7 @@ fn fresh_reads_finding(stress: &[Stress]) -> Option<Text> {
         )),
         // A read that lacks a message may count under another rule, such as that on lost messages.
         (0, true) => Text::warning(format!(
-            "{reads}. The cluster violated a guarantee, so they may have lacked acknowledged messages."
+            "{reads}. The cluster violated a guarantee, so these reads may have lacked acknowledged messages."
         )),
         (stale, _) => Text::warning(format!(
             "{reads}. {} of them lacked a message that was acknowledged before they began ({STALE_READ_RULE}).",
