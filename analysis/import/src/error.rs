@@ -21,6 +21,8 @@ pub struct TableError {
     pub(crate) placeholders: Vec<&'static str>,
     /// It is quoted for a shell. `None` if no option helps.
     pub(crate) command: Option<String>,
+    /// Whether the command leaves a refusal unanswered.
+    pub(crate) needs_edit: bool,
 }
 
 impl From<Refusal> for TableError {
@@ -29,6 +31,7 @@ impl From<Refusal> for TableError {
             refusals: vec![refusal],
             placeholders: Vec::new(),
             command: None,
+            needs_edit: true,
         }
     }
 }
@@ -43,10 +46,15 @@ impl fmt::Display for TableError {
                 write!(out, "\n- {refusal}")?;
             }
         }
-        match (&self.command, &self.placeholders[..]) {
-            (None, _) => Ok(()),
-            (Some(command), []) => write!(out, "\nCheck this command, and run it:\n  {command}"),
-            (Some(command), placeholders) => write!(
+        let Some(command) = &self.command else {
+            return Ok(());
+        };
+        if self.needs_edit {
+            write!(out, "\nCorrect the file first.")?;
+        }
+        match &self.placeholders[..] {
+            [] => write!(out, "\nCheck this command, and run it:\n  {command}"),
+            placeholders => write!(
                 out,
                 "\nReplace {} in this command, and run it:\n  {command}",
                 placeholders.join(" and ")
@@ -82,15 +90,25 @@ pub(crate) enum Refusal {
     #[error("line {0}, column {1:?}: {2}. Correct the cell, or empty it if the value is missing")]
     Cell(Line, String, Cause),
     #[error(
-        "line {0}, column {1:?}: {2}. The command leaves the column out. To keep it, correct the cell, or empty it if the value is missing, and remove {option}",
-        option = option(Meaning::Ignore, .1)
+        "line {line}, column {name:?}: {cause}. Correct the cell, empty it if the value is missing, or leave the column out with {option}",
+        option = option(Meaning::Ignore, .name)
     )]
-    MetricCell(Line, String, Cause),
+    MetricCell {
+        line: Line,
+        name: String,
+        cause: Cause,
+        /// Whether the other columns still give the same configurations without this one.
+        is_dispensable: bool,
+    },
     #[error(
-        "line {0}, column {1:?}: {2}. The command reads the column as names. To read numbers, correct the cell, and remove {option}",
+        "line {0}, column {1:?}: {2}. Correct the cell, or read the column as names with {option}",
         option = option(Meaning::Label, .1)
     )]
     CountCell(Line, String, Cause),
+    #[error(
+        "line {0} looks like a second header, with other columns. Save each table in its own file, and give all files to the command"
+    )]
+    OtherHeader(Line),
     #[error(
         "line {0}, column {1:?}: {2} looks like a Unix time, and is too long for a latency. Add a column latency_ms with the time from each request to its response, and leave this one out with {option}",
         option = option(Meaning::Ignore, .1)
@@ -245,10 +263,13 @@ impl fmt::Display for UnclearColumns {
         } else {
             options(Meaning::Ignore, &self.names)
         };
-        let subject = if others.is_empty() { "it" } else { "each" };
+        let (subject, measured) = match others {
+            [] => ("it", "it is"),
+            _ => ("each", "they are"),
+        };
         write!(
             out,
-            ". The command reads {subject} as a setting (label). If it is measured, change that to {instead}"
+            ". The command reads {subject} as a setting (label). If {measured} measured, change that to {instead}"
         )
     }
 }
@@ -285,8 +306,10 @@ impl fmt::Display for RepeatedTrials {
         let ignore = options(Meaning::Ignore, &self.trial_names);
         if self.is_chosen {
             write!(out, "To average them, replace trial= by {ignore}")
+        } else if self.missed_setting.is_some() {
+            write!(out, "To average them, change that to {ignore}")
         } else {
-            write!(out, "To average them, choose {ignore} instead")
+            write!(out, "To average them, add {ignore}")
         }
     }
 }

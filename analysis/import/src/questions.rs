@@ -37,10 +37,12 @@ pub(crate) fn collect(
         assumed: given.clone(),
         words: given.command.clone(),
         options: Vec::new(),
+        workarounds: Vec::new(),
         placeholders: Vec::new(),
         is_latency_assumed: false,
     };
     let mut refusals = Vec::new();
+    let mut needs_edit = false;
     let mut next = Some(first);
     while let Some(mut refusal) = next.filter(|_| refusals.len() < MAX_QUESTIONS) {
         if answers.is_latency_assumed && matches!(refusal, Refusal::NoUnit(..)) {
@@ -48,8 +50,10 @@ pub(crate) fn collect(
         }
         let option_count = answers.options.len();
         let can_continue = answers.add(&refusal).is_some();
+        let has_option = answers.options.len() > option_count;
         // A column that the user would not choose may have any fault.
-        if answers.options.len() > option_count || !answers.has_assumed_metric() {
+        if has_option || !answers.has_assumed_metric() {
+            needs_edit |= !has_option;
             refusals.push(refusal);
         }
         next = if can_continue {
@@ -58,8 +62,16 @@ pub(crate) fn collect(
             None
         };
     }
+    if needs_edit {
+        // The corrected file may need no workaround, and the command would still drop its column.
+        let workarounds = &answers.workarounds;
+        answers
+            .options
+            .retain(|option| !workarounds.contains(option));
+    }
     TableError {
         refusals,
+        needs_edit,
         command: answers.command(),
         placeholders: answers.placeholders,
     }
@@ -75,6 +87,8 @@ struct Answers<'a> {
     words: Vec<String>,
     /// The options that the command gains, quoted for a shell.
     options: Vec<String>,
+    /// Those of the `options` that only avoid a bad cell.
+    workarounds: Vec<String>,
     placeholders: Vec<&'static str>,
     is_latency_assumed: bool,
 }
@@ -114,8 +128,13 @@ impl Answers<'_> {
                 likeliest,
                 ..
             } => self.select_metric(column, values, selected.as_deref(), likeliest),
-            Refusal::MetricCell(_, name, _) => self.fill_in(Meaning::Ignore, name),
-            Refusal::CountCell(_, name, _) => self.fill_in(Meaning::Label, name),
+            Refusal::MetricCell {
+                name,
+                is_dispensable: true,
+                ..
+            } => self.work_around(Meaning::Ignore, name),
+            Refusal::MetricCell { name, .. } => self.assume(Meaning::Ignore, name),
+            Refusal::CountCell(_, name, _) => self.work_around(Meaning::Label, name),
             Refusal::MergedCells(name, _) => self.ask_for_meaning(name, Meaning::Label),
             Refusal::TimeSeries(name) | Refusal::OtherUnit(name, _) => {
                 self.ask_for_meaning(name, Meaning::Ignore)
@@ -176,6 +195,11 @@ impl Answers<'_> {
         Some(())
     }
 
+    fn work_around(&mut self, meaning: Meaning, name: &str) -> Option<()> {
+        self.workarounds.push(option(meaning, name));
+        self.fill_in(meaning, name)
+    }
+
     fn read_as_requests(&mut self) -> Option<()> {
         if self.assumed.each_row.is_some() {
             return None;
@@ -215,8 +239,9 @@ impl Answers<'_> {
     fn tell_apart(&mut self, repeated: &RepeatedTrials) -> Option<()> {
         match &repeated.missed_setting {
             Some(name) => self.fill_in(Meaning::Label, name),
+            // Each meaning of the trial numbers would average the rows, so the command has none.
             None => (repeated.trial_names.iter())
-                .try_for_each(|name| self.ask_for_meaning(name, Meaning::Ignore)),
+                .try_for_each(|name| self.assume(Meaning::Ignore, name)),
         }
     }
 

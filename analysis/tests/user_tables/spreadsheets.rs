@@ -88,6 +88,19 @@ fn comments_and_the_headers_of_appended_files_are_skipped() {
 }
 
 #[test]
+fn an_appended_file_with_another_header_is_refused_as_such() {
+    let dir = tempfile::tempdir().unwrap();
+    for header in ["nodes,tps,p99_us", "nodes,p99_ms,tps"] {
+        let lines = format!("nodes,tps,p99_ms 3,90,4 {header} 5,70,4000");
+        let message = refusal(&query(&write(dir.path(), &lines)));
+        assert!(
+            message.contains("line 3 looks like a second header"),
+            "{message}"
+        );
+    }
+}
+
+#[test]
 fn an_empty_cell_can_be_a_label() {
     let dir = tempfile::tempdir().unwrap();
     for (lines, expected) in [

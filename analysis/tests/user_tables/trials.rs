@@ -100,6 +100,17 @@ fn an_unclear_column_is_refused_with_advice_that_works() {
         ("view,tps 12,41 24,69 48,79", "41 69 79", "63"),
         ("failed,tps 0,90 1,80 1,82 2,68", "90 81 68", "80"),
         ("election_timeouts,tps 150,90 300,80 300,82", "90 81", "84"),
+        (
+            "run,nodes,p1,tps 1,3,70000,69 2,3,80000,79 3,5,70000,68 4,3,70000,67 5,5,80000,76",
+            "68 68 79 76",
+            "72 72",
+        ),
+        // Errors that are the same in each configuration may be injected.
+        (
+            "nodes,error_rate,tps 3,0,90 3,0.1,80 3,0.2,70 5,0,60 5,0.1,50 5,0.2,40",
+            "90 60 80 50 70 40",
+            "80 50",
+        ),
         // The second count splits the trials once the first is ignored.
         (
             "nodes,tps,elections,terms 3,90,0,0 3,60,1,2 3,90,0,0 5,70,0,0 5,40,3,4 5,70,0,0",
@@ -114,6 +125,48 @@ fn an_unclear_column_is_refused_with_advice_that_works() {
             as_trials,
             "{lines}"
         );
+    }
+}
+
+#[test]
+fn many_runs_with_offered_rates_are_no_request_log() {
+    let dir = tempfile::tempdir().unwrap();
+    let rows: String = (1..=80)
+        .map(|run| {
+            let offered = if run % 7 == 0 { 7000 } else { 8000 };
+            format!(
+                " {run},{},{offered},{}.0{run},4.{run}",
+                3 + run % 2,
+                offered - 11
+            )
+        })
+        .collect();
+    let lines = format!("run,nodes,input,tps,latency_ms{rows}");
+    let runs = query(&write(dir.path(), &lines));
+    assert_eq!(rates(&following(&runs, "label")), "6989 6989 7989 7989");
+}
+
+#[test]
+fn a_sweep_named_epoch_is_not_taken_for_a_curve() {
+    let dir = tempfile::tempdir().unwrap();
+    let lines = "epoch,tps,p99_ms 5,571,7.8 10,579,14.5 20,719,30.6 40,912,59.1";
+    let sweep = query(&write(dir.path(), lines));
+    assert_eq!(rates(&following(&sweep, "label")), "571 579 719 912");
+}
+
+#[test]
+fn no_command_is_offered_that_averages_or_leaves_a_bad_cell() {
+    let dir = tempfile::tempdir().unwrap();
+    for (lines, questions) in [
+        // Without one of its two metrics, a curve would be averaged.
+        ("tps,p50_ms 1013,2.1 2027,2.9 7907,19.7 -1,250.3", 1),
+        ("tps,p50_ms 1013,2.1 2027,2.9 7907,19.7 8011,-1", 1),
+        ("p50_ms,p99_ms,tps 3,9,90 -1,-1,-1", 3),
+        ("run,tps 1,91 2,83 1,61 2,53", 1),
+    ] {
+        let message = refusal(&query(&write(dir.path(), lines)));
+        assert!(!message.contains("this command"), "{message}");
+        assert_eq!(message.matches("column \"").count(), questions, "{message}");
     }
 }
 

@@ -37,6 +37,7 @@ pub(crate) fn unclear_columns(table: &RunTable) -> Option<UnclearColumns> {
     splitting_leaders(&table.columns)
         .or_else(|| splitting_counts(&table.columns))
         .or_else(|| averaged_settings(table))
+        .or_else(|| sweeps_along_curves(table))
 }
 
 /// Finds the labels that may only record who won an election, if they split a configuration.
@@ -103,7 +104,7 @@ fn may_be_count(label: &Column) -> bool {
 /// Finds the metrics that look like a setting, such as the number of messages to send.
 fn averaged_settings(table: &RunTable) -> Option<UnclearColumns> {
     let mut metrics: Vec<&Column> = table.columns.iter().collect();
-    metrics.retain(|column| is_open(column) && differs_between_trials(column, table));
+    metrics.retain(|column| is_open(column, table) && differs_between_trials(column, table));
     // The numbered runs of one configuration are its trials. A number that counts the runs of
     // several configurations says nothing.
     if let [rows] = &table.configurations[..]
@@ -118,13 +119,37 @@ fn averaged_settings(table: &RunTable) -> Option<UnclearColumns> {
     UnclearColumns::new(evidence, &metrics)
 }
 
+/// Finds a sweep such as `epoch` whose rates were taken for the offered load. The report would give
+/// the rate as the cause of the latency.
+fn sweeps_along_curves(table: &RunTable) -> Option<UnclearColumns> {
+    let is_guessed_load =
+        |column: &Column| column.meaning == Meaning::Load && column.basis == Basis::Guessed;
+    if !table.columns.iter().any(is_guessed_load) {
+        return None;
+    }
+    let settings = having(&table.columns, Meaning::is_setting);
+    let curves = groups(
+        table.runs(),
+        settings.filter(|column| !is_guessed_load(column)),
+    );
+    let sweeps: Vec<&Column> = (table.columns.iter())
+        .filter(|column| column.words().is_election_number() && is_open(column, table))
+        .filter(|column| curves.iter().all(|rows| is_planned_sweep(column, rows)))
+        .collect();
+    UnclearColumns::new("changes in regular steps, so it may be a setting", &sweeps)
+}
+
 /// Whether a column has numbers, and neither the user nor a well-known name says what they are.
-fn is_open(column: &Column) -> bool {
+fn is_open(column: &Column, table: &RunTable) -> bool {
     let words = column.words();
-    let is_percentile = words.percentile().is_some() && !words.suggests_setting();
+    // `p1` and `p2` often name parameters.
+    let is_percentile = words
+        .percentile()
+        .is_some_and(|(_, digits)| digits.len() > 1)
+        && !words.suggests_setting();
     let is_unknown = match column.meaning {
         // `failed` and `timeouts` may describe what the experiment has injected.
-        Meaning::Errors => !words.has("error errors count"),
+        Meaning::Errors => !words.has("error errors count") || are_injected_errors(column, table),
         Meaning::Ignore => !is_percentile && !is_row_number(column) && !column.has_timestamps(),
         _ => false,
     };
@@ -133,6 +158,20 @@ fn is_open(column: &Column) -> bool {
         && !column.has_text()
         && !column.is_pivoted
         && !column.is_partial
+}
+
+/// Whether errors follow a plan, as an `error_rate` of 0, 0.1 and 0.2 in each configuration does.
+fn are_injected_errors(column: &Column, table: &RunTable) -> bool {
+    let tallies = tallies(column, &table.configurations);
+    let is_planned = match &table.configurations[..] {
+        [rows] => is_planned_sweep(column, rows),
+        // Measurements such as 0, 0, 1 often have the same values everywhere too.
+        _ => {
+            have_same_values(&tallies)
+                && (tallies[0].len() > 2 || tallies.iter().all(has_equal_parts))
+        }
+    };
+    is_planned && !column.is_measured_count()
 }
 
 /// A missing number, as that of a failed run, is no difference.

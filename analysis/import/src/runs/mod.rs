@@ -26,12 +26,14 @@ use crate::columns::column::{Basis, Column, having};
 use crate::error::Refusal;
 use crate::metric_rows::MetricRows;
 use crate::names::choices::Choices;
-use crate::names::words::Meaning;
+use crate::names::words::{Meaning, Words};
 use crate::text::files::Source;
 use crate::text::{cells, decimal};
-use crate::{MAX_TRIALS, RunTable, meanings};
+use crate::{RunTable, meanings};
 use named_settings::TrialFilter;
-use row_kind::{refuse_request_log, refuse_time_series, resembles_request_log};
+use row_kind::{
+    is_long_without_signs_of_runs, refuse_request_log, refuse_time_series, resembles_request_log,
+};
 
 /// Reads runs with the settings that the command names, and keeps the trials that it selects.
 pub(crate) fn read(
@@ -47,8 +49,7 @@ pub(crate) fn read(
     trials::refuse_repeated(&table)?;
     if let Some(unclear) = doubts::unclear_columns(&table) {
         // The columns of a log, such as its times, are no question of trials.
-        let is_long = |rows: &Vec<usize>| rows.len() > MAX_TRIALS;
-        if table.may_be_requests && table.configurations.iter().any(is_long) {
+        if table.may_be_requests && is_long_without_signs_of_runs(&table) {
             return Err(Refusal::Requests);
         }
         return Err(Refusal::Unclear(unclear));
@@ -94,6 +95,7 @@ fn read_trials(
     if columns[0].texts.is_empty() {
         return Err(Refusal::NoRows);
     }
+    refuse_other_header(&columns)?;
     labels::find(&mut columns)?;
     merged_cells::refuse(&columns, |column| {
         let is_users_label = choices.explicit_meaning(&column.name) == Some(Meaning::Label)
@@ -107,6 +109,7 @@ fn read_trials(
     }
     decimal::assign_marks(&mut columns, sources, Column::is_measured);
     let has_several_metrics = having(&columns, Meaning::is_rate_or_latency).count() > 1;
+    let has_several_latencies = having(&columns, Meaning::is_latency).count() > 1;
     for column in &mut columns {
         if column.is_result() || column.is_other_metric() {
             decimal::check(column)?;
@@ -116,7 +119,15 @@ fn read_trials(
                 if column.meaning.is_setting() {
                     Refusal::CountCell(line, name, cause)
                 } else if has_several_metrics {
-                    Refusal::MetricCell(line, name, cause)
+                    // Only the rate and a latency together show that the rows form a curve.
+                    let is_dispensable = column.numbers.iter().all(Option::is_none)
+                        || column.meaning.is_latency() && has_several_latencies;
+                    Refusal::MetricCell {
+                        line,
+                        name,
+                        cause,
+                        is_dispensable,
+                    }
                 } else {
                     Refusal::Cell(line, name, cause)
                 }
@@ -129,4 +140,20 @@ fn read_trials(
     table.flaws = flaws::find(&mut table.columns);
     table.may_be_requests = choices.each_row.is_none() && resembles_request_log(&table, choices);
     Ok(table)
+}
+
+/// Refuses joined files whose headers differ. The rows below the second header may have another
+/// unit or another order of columns, so it is no bad cell that the user should empty.
+fn refuse_other_header(columns: &[Column]) -> Result<(), Refusal> {
+    for column in having(columns, Meaning::is_rate_or_latency) {
+        for (row, text) in column.texts.iter().enumerate() {
+            if column.numbers[row].is_none()
+                && text.starts_with(char::is_alphabetic)
+                && (Words::split(text).meaning()).is_some_and(Meaning::is_rate_or_latency)
+            {
+                return Err(Refusal::OtherHeader(column.lines[row].clone()));
+            }
+        }
+    }
+    Ok(())
 }

@@ -21,6 +21,17 @@ pub(crate) fn resembles_request_log(table: &RunTable, choices: &Choices) -> bool
     has_many_rows && columns.iter().any(is_latency)
 }
 
+/// Whether a configuration has very many rows, and no column has trial numbers, a rate or a
+/// percentile. A log may have a running mean.
+pub(crate) fn is_long_without_signs_of_runs(table: &RunTable) -> bool {
+    let describes_run = |column: &Column| match column.meaning {
+        Meaning::Latency | Meaning::Mean => false,
+        other => other == Meaning::Trial || other.is_rate_or_latency(),
+    };
+    let is_long = |rows: &Vec<usize>| rows.len() > MAX_TRIALS;
+    table.configurations.iter().any(is_long) && !table.columns.iter().any(describes_run)
+}
+
 /// Refuses a likely request log. The geometric mean of its rows would hide the tail.
 pub(crate) fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
     let metrics = having(columns, Meaning::is_rate_or_latency);
