@@ -241,6 +241,7 @@ fn the_table_in_the_paper_has_the_time_to_commit() {
     };
     let results = results_of(&[lanes, fifo]);
     let table = crate::paper::paper(&results.path().join("results"))("actors-table");
+    let table = crate::paper::first_tabular(&table);
     let rows = table
         .lines()
         .filter(|line| line.contains("64 clients") && line.contains(" & "));

@@ -236,16 +236,16 @@ fn the_paper_describes_a_replay_by_its_recording() {
     let root = tempfile::tempdir().unwrap();
     let path = results(root.path(), "r", REPLAY, set_replay);
     let without_counts = paper(&path)("method");
-    assert!(!without_counts.contains("{users}"), "{without_counts}");
+    assert!(!without_counts.contains("users & "), "{without_counts}");
 
     set_run_column(&path, "variant-0-t1", "trace_users", "55");
     set_run_column(&path, "variant-0-t1", "trace_rooms", "6");
     let method = paper(&path)("method");
     for expected in [
         "replay of day.csv at 2",
-        "mean 98.8 ",
-        "{users}",
-        "& 55 & 6 \\\\",
+        "mean \\num{98.8} ",
+        "users & 55 ",
+        "rooms & 6 ",
     ] {
         assert!(method.contains(expected), "{expected} in {method}");
     }

@@ -255,13 +255,19 @@ fn plot_by_replicas(bars: bool) -> PlotLayout {
     }
 }
 
-/// Returns the rows of a table in Markdown or LaTeX, without its header.
-fn rows(table: &str) -> Vec<&str> {
+/// Returns the rows of a table in Markdown or LaTeX, without its header. The line with the CIs belongs to its row.
+fn rows(table: &str) -> Vec<String> {
     let lines = table.lines();
     let body = lines.skip_while(|line| !line.starts_with("| ---") && !line.contains("\\midrule"));
-    body.skip(1)
-        .filter(|line| line.starts_with('|') || line.contains(" & "))
-        .collect()
+    let mut rows: Vec<String> = Vec::new();
+    for line in body.skip(1) {
+        match rows.last_mut() {
+            Some(row) if line.contains("{\\footnotesize(") => *row += line,
+            _ if line.starts_with('|') || line.contains(" & ") => rows.push(line.to_owned()),
+            _ => {}
+        }
+    }
+    rows
 }
 
 /// Whether a row has a mark for a distortion. The invented runs have too few samples for a p99.9
@@ -282,10 +288,11 @@ fn mistakes(flaw: Flaw, outputs: &Outputs, twins: &Outputs) -> Vec<String> {
         let twin_rows = rows(&twins.tables[name]);
         for row in rows(table) {
             let shows_flaw = !twin_rows.contains(&row);
-            let lacks_ratio = flaw == Flaw::LostQuorum && row.ends_with("| ⚠ – |");
+            let lacks_ratio =
+                flaw == Flaw::LostQuorum && (row.ends_with("| ⚠ – |") || row.contains("mathrm{q}"));
             let names_flaw = FLAWED_NAMES.iter().any(|name| row.contains(name));
             let may_be_marked = shows_flaw || names_flaw || lacks_ratio;
-            let is_marked = is_marked(name, row);
+            let is_marked = is_marked(name, &row);
             if shows_flaw && !(is_marked && has_reason(table)) || is_marked && !may_be_marked {
                 mistakes.push(format!("{name}: {row}"));
             }

@@ -55,6 +55,13 @@ struct Shown {
     quoted: String,
 }
 
+/// Returns the rows of all tables among these lines, sorted.
+fn table_rows(lines: &[String]) -> Vec<&String> {
+    let mut rows: Vec<&String> = lines.iter().filter(|line| line.starts_with('|')).collect();
+    rows.sort();
+    rows
+}
+
 /// An experiment, with a key of its report.
 #[derive(Clone, Copy, Debug)]
 struct Experiment {
@@ -195,7 +202,16 @@ fn an_experiment_shows_the_same_alone_and_among_others_in_any_order() {
     let out = root.join("out");
     let alone = experiments.map(|one| {
         report(root, one.argument).write(&out).unwrap();
-        (one.name, one.shown(&project, one.argument))
+        let mut shown = one.shown(&project, one.argument);
+        if ["final", "larger"].contains(&one.name) {
+            // Beside other experiments, a built-in suite unfolds the table of its finding.
+            let line = format!("{} base", one.argument);
+            report(root, &line).write(&out).unwrap();
+            let section = one.shown(&project, &line).section;
+            assert_eq!(table_rows(&section), table_rows(&shown.section));
+            shown.section = section;
+        }
+        (one.name, shown)
     });
     let alone = BTreeMap::from(alone);
     let config = ProptestConfig {

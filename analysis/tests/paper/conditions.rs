@@ -186,10 +186,10 @@ fn the_exam_concludes_on_network_disk_and_placement_and_shows_its_open_loops() {
         ],
     );
     let table = generated("latency-table");
-    for rtt in ["80 ms RTT", "200 ms RTT"] {
+    for rtt in ["\\num{80} ms RTT", "\\num{200} ms RTT"] {
         let mut rows = table.lines();
         assert!(
-            rows.any(|row| row.contains("1,000 ops/s") && row.replace('~', " ").contains(rtt)),
+            rows.any(|row| row.contains("\\num{1000} ops/s") && row.replace('~', " ").contains(rtt)),
             "{rtt} in {table}"
         );
     }

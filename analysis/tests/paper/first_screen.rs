@@ -120,3 +120,17 @@ fn tls_is_named_if_it_keeps_telegraft_out_of_the_comparison() {
         );
     }
 }
+
+#[test]
+fn a_papers_verdict_names_its_system_beside_an_experiment_on_another() {
+    let project = Project::new();
+    let exam = sizes(project.root(), "exam").join("runs.csv");
+    set_cells(&exam, "suite", "exam", |row, _| row > 1);
+    program_results(project.root(), "own", "mine", &[(3, 465)]);
+    for (line, is_named) in [("exam", false), ("own exam", true)] {
+        let (files, _) = project.generate(line);
+        for file in ["abstract.tex", "consistency-answer.tex", "conclusions.tex"] {
+            assert_eq!(files[file].contains("For Telegraft: "), is_named, "{file}");
+        }
+    }
+}

@@ -61,6 +61,12 @@ pub(crate) fn paper(results: &Path) -> impl Fn(&str) -> String + use<> {
     }
 }
 
+/// Returns the first tabular of a file. A paper's table may have a second one, for a narrow page.
+pub(crate) fn first_tabular(latex: &str) -> &str {
+    let (first, _) = latex.split_once("\\bottomrule").expect(latex);
+    first
+}
+
 #[test]
 fn each_transport_has_its_own_ceiling() {
     let dir = tempfile::tempdir().unwrap();

@@ -370,7 +370,7 @@ fn the_table_of_audits_counts_each_run_of_each_experiment_once() {
             .lines()
             .find(|line| line.contains(&format!("{{}}{name}\\text")));
         assert!(
-            row.is_some_and(|row| row.contains(&format!("/{} &", runs.len()))),
+            row.is_some_and(|row| row.contains(&format!("/\\num{{{}}} &", runs.len()))),
             "{table}"
         );
     }

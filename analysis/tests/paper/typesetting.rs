@@ -137,7 +137,10 @@ fn a_thesis_has_the_experiments_as_sections_and_refers_only_to_the_floats_that_i
         "tab:results-delays",
         "tab:effects-delays",
     ];
-    assert_eq!(events.collect::<Vec<_>>(), expected);
+    // The notes on a table's columns refer to it once more.
+    let mut events: Vec<&str> = events.collect();
+    events.dedup();
+    assert_eq!(events, expected);
     let labels = project.read("thesis.aux");
     assert!(labels.contains("{sec:experiment-delays}{{1.2}"), "{labels}");
 }
@@ -265,7 +268,11 @@ fn one_text_refers_to_each_float() {
             let (_, rest) = float.split_once("\\label{").unwrap();
             let label = rest.split(['}', '\\']).next().unwrap();
             let references = [format!("\\ref{{{label}}}"), format!("e}}{{{label}}}")];
-            let refers = |text: &&String| references.iter().any(|one| text.contains(one));
+            let own_notes = format!("Notes on Table~\\ref{{{label}}}");
+            let refers = |text: &&String| {
+                let text = text.replace(&own_notes, "");
+                references.iter().any(|one| text.contains(one))
+            };
             assert_eq!(files.values().filter(refers).count(), 1, "{label}");
         }
     }

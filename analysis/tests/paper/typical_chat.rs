@@ -43,10 +43,13 @@ fn the_change_of_the_p50_is_the_geometric_mean_of_the_trials() {
 
     let tables = generated("replicas-table");
     let mut lines = tables.lines();
-    let row = lines.find(|line| line.starts_with("community & send & 5 &"));
+    // Only the first row of a group has its labels.
+    lines.find(|line| line.starts_with("community & send & 1 &"));
+    let row = lines.find(|line| line.starts_with(" &  & 5 &"));
     let change = row.expect(&tables).split(" & ").nth(5).unwrap();
     let (percent, _) = change.split_once("\\,\\%").expect(change);
-    let percent: f64 = percent.replace("$-$", "-").parse().expect(change);
+    let (_, digits) = percent.split_once("\\num{").expect(change);
+    let percent: f64 = digits.trim_end_matches('}').parse().expect(change);
     assert!(
         (percent - expected_percent).abs() <= 1.0,
         "{percent} % instead of {expected_percent} %"

@@ -51,5 +51,7 @@ fn an_inconclusive_cost_has_its_estimate_its_interval_and_the_evidence_of_other_
         }
     }
     let table = generated("replicas-table");
-    assert_eq!(table.matches("write-heavy &").count(), 6, "{table}");
+    let rows = super::first_tabular(&table).lines();
+    let sizes = rows.filter_map(|row| row.split(" & ").nth(1)?.parse::<u32>().ok());
+    assert_eq!(sizes.collect::<Vec<_>>(), [1, 3, 1, 3, 1, 3], "{table}");
 }

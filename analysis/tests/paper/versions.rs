@@ -83,7 +83,7 @@ fn versions_are_compared_by_their_interleaved_trials() {
         ("versions-answer.tex", "No stress run has tested it."),
         (
             "versions-table.tex",
-            "& $\\dagger$\\,\\num{1370} & 5500 & $\\dagger$\\,\\num{4.00}",
+            "& 1370{$^{\\dagger}$} & 5500 & 4.00{$^{\\dagger}$}",
         ),
         (
             "versions-table.tex",

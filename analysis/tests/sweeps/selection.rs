@@ -405,7 +405,9 @@ fn five_faults_share_one_chart() {
         .collect();
     let out = dir.path().join("out");
     let text = report::write_all(&paths, &out).unwrap().markdown;
-    assert_eq!(text.matches("(plots/failover-fault").count(), 1, "{text}");
+    let pictures = text.lines().filter(|line| line.starts_with("!["));
+    let charts = pictures.filter(|line| line.contains("(plots/failover-fault"));
+    assert_eq!(charts.count(), 1, "{text}");
     let whole = fs::read_to_string(out.join("plots/failover-fault.svg")).unwrap();
     for (at_ms, ms) in (50..).zip(outages_ms) {
         let bar = format!("{ms} [{ms}, {ms}] at kill leader at {at_ms}ms");

@@ -196,10 +196,12 @@ fn consistency(results: &Results<'_>) -> Vec<String> {
     };
     present([
         Some(method.to_owned()),
-        Some(conclusions::consistency_for_abstract(
-            presented,
-            results.verdict,
-        )),
+        Some(
+            results.on_main_system(&conclusions::consistency_for_abstract(
+                presented,
+                results.verdict,
+            )),
+        ),
         conclusions::coverage_gaps_note(presented.subject_only()),
     ])
 }

@@ -159,10 +159,7 @@ pub(super) fn has_any(context: &Context<'_>) -> bool {
 pub(super) fn latex(results: &Results<'_>, experiments: &[Experiment<'_>]) -> String {
     let plain = |conclusion: Option<Conclusion>| conclusion.map(|one| item(&one, ""));
     let mut all = ACTOR_DESIGN.items(results, experiments);
-    all.extend(plain(consistency_conclusion(
-        &results.presented.context,
-        results.verdict,
-    )));
+    all.extend(plain(consistency_conclusion(results)));
     all.extend(plain(chat_conclusion(&results.questions.context)));
     all.extend(
         RULES
@@ -297,13 +294,11 @@ fn consistency_lesson(context: &Context<'_>, verdict: &ConsistencyVerdict) -> &'
     }
 }
 
-fn consistency_conclusion(
-    context: &Context<'_>,
-    verdict: &ConsistencyVerdict,
-) -> Option<Conclusion> {
-    let lesson = consistency_lesson(context, verdict);
+fn consistency_conclusion(results: &Results<'_>) -> Option<Conclusion> {
+    let context = &results.presented.context;
+    let lesson = consistency_lesson(context, results.verdict);
     let reasons = [
-        Some(verdict.prose.clone()),
+        Some(results.on_main_system(&results.verdict.prose)),
         coverage_gaps_note(context.subject_only()),
     ];
     Conclusion::new(context, &[], lesson.to_owned(), reasons)

@@ -265,7 +265,7 @@ fn definitions_paragraph(table: &Table) -> String {
     let definitions = join_non_empty(definitions, " ");
     let name = &table.name;
     let paragraph = format!(
-        "\n\\ifdefined\\{}Note\\else\n\\emph{{Table~\\ref{{tab:{name}}}.}} {definitions}\n\\fi\n\n",
+        "\n\\ifdefined\\{}Note\\else\n\\emph{{Notes on Table~\\ref{{tab:{name}}}:}} {definitions}\n\\fi\n\n",
         macro_name(name)
     );
     text_if(!definitions.is_empty(), paragraph)

@@ -40,6 +40,7 @@ use telegraft_formats::results::Percentile;
 
 use crate::input::arguments::Arguments;
 use crate::input::data::Data;
+use crate::input::system::Subject;
 use crate::lists::present;
 use crate::prose::{capitalized, listed, text_if};
 use crate::report::context::Context;
@@ -137,6 +138,7 @@ pub fn write_paper(
         questions: &questions,
         presented,
         has_other_experiments: has_several || !reports.is_empty(),
+        has_other_subjects: (with_subsection.iter()).any(|entry| *entry.subject() != data.subject),
         verdict: &summary::verdict(&presented.context),
         versions: before_and_after.map(|one| one.versions),
     };
@@ -234,9 +236,22 @@ struct Results<'r> {
     presented: &'r PartReport<'r>,
     /// Whether there are experiments that do not answer the questions.
     has_other_experiments: bool,
+    /// Whether a subsection is about another system than the main one.
+    has_other_subjects: bool,
     /// The verdict on all that is presented, so that it hides no violation by any of its systems.
     verdict: &'r ConsistencyVerdict,
     versions: Option<Versions<'r, 'r>>,
+}
+
+impl Results<'_> {
+    /// ⚠ The main system's verdict must not read as that of a system in a subsection.
+    fn on_main_system(&self, verdict: &str) -> String {
+        let system = match &self.main_system.subject {
+            Subject::Telegraft => "Telegraft",
+            subject => subject.name(),
+        };
+        text_if(self.has_other_subjects, format!("For {system}: ")) + verdict
+    }
 }
 
 /// Returns the switches that show the author's text, and tells the sections that stay only for it.

@@ -14,7 +14,7 @@ use crate::input::system::Subject;
 use crate::lists::present;
 use crate::prose::{capitalized, join_non_empty, listed, text_if};
 use crate::report::context::Context;
-use crate::report::document::{Document, Figure, Table, TableId, Text};
+use crate::report::document::{Document, Figure, ShortNote, Table, TableId, Text};
 use crate::report::sections::answers::Question;
 use crate::report::sections::finding::Form;
 use crate::report::sections::results::versions::Versions;
@@ -290,7 +290,10 @@ fn consistency_section(results: &Results<'_>, experiments: &[Experiment<'_>]) ->
     let lags = lags_table(results, experiments);
     let lags = lags.filter(|table| table.position("lag_max_entries").is_some());
     let is_unanswered = !conclusions::has_faults(context) && summary.consistent != Some(false);
-    let verdict = paragraph(present([Some(summary.verdict.clone()), order]));
+    let verdict = paragraph(present([
+        Some(results.on_main_system(&summary.verdict)),
+        order,
+    ]));
     let audit_caveat = if experiments.is_empty() {
         NO_STRESS
     } else {
@@ -339,12 +342,25 @@ pub(super) fn summary_table(
     // Gaps appear in the consistency section, and hints in the latency section. Notes advise the user.
     let mut facts = summary::facts(&report.context, &report.summary.rows);
     facts.retain(|fact| !matches!(fact.label, Label::Gaps | Label::Hints | Label::Notes));
+    let table = table(&report.document, TableId::Summary)?;
+    let mut printed = table.caption.short_notes().unwrap_or_default().to_vec();
     for fact in facts.iter_mut().filter(|fact| fact.label == Label::Load) {
-        fact.text = shorten(&fact.text);
+        let rest = shorten(&fact.text);
+        if rest != fact.text {
+            printed.retain(|note| !matches!(note, ShortNote::SetUp(_)));
+            printed.push(ShortNote::set_up(&rest));
+        }
+        fact.text = rest;
     }
     facts.retain(|fact| !fact.text.is_empty());
-    let caption = Text::plain(join_non_empty(facts.iter().map(Fact::sentence), " "));
-    table(&report.document, TableId::Summary).map(|table| Table { caption, ..table })
+    let (shortened, definitions): (Vec<Fact>, Vec<Fact>) = facts
+        .into_iter()
+        .partition(|fact| fact.label.has_short_note());
+    let sentences = |facts: &[Fact]| join_non_empty(facts.iter().map(Fact::sentence), " ");
+    let caption = Text::plain(sentences(&shortened))
+        .printed_as(printed)
+        .then(Text::plain(format!(" {}", sentences(&definitions))));
+    Some(Table { caption, ..table })
 }
 
 fn throughput_section(report: &PartReport<'_>, has_experiments: bool) -> PaperSection {

@@ -53,6 +53,17 @@ pub(crate) enum Label {
     Data,
 }
 
+impl Label {
+    /// Whether the [`short_form`] of the facts has this one.
+    pub(crate) fn has_short_note(self) -> bool {
+        use Label::{CpuLimit, Fsync, Load, Notes, P99, Probes, Trials};
+        matches!(
+            self,
+            Load | CpuLimit | Fsync | Trials | P99 | Probes | Notes
+        )
+    }
+}
+
 /// A condition under which the results were measured, or an explanation of the table.
 #[derive(Clone, Debug)]
 pub(crate) struct Fact {

@@ -161,11 +161,15 @@ impl Row {
         if !disturbances.is_empty() {
             parts.push("may be distorted".to_owned());
         }
+        let distortions = self.doubts.iter().map(|doubt| doubt.distortion);
+        let flags = distortions.map(Flag::Distorted).collect();
         let is_marked = !parts.is_empty();
         if self.is_intended_overload {
             parts.insert(0, Distortion::Overload.to_string());
         }
-        let cell = Cell::text(parts.join(", ")).marked_if(is_marked, Flag::Explained);
+        let cell = Cell::text(parts.join(", "))
+            .marked_if(is_marked, Flag::Explained)
+            .with_marks(flags);
         cell.only_if(!parts.is_empty()).with_doubts(disturbances)
     }
 
