@@ -479,7 +479,9 @@ fn constant_columns_are_conditions_and_keep_their_fields() {
         done.file("tables/summary.csv")
             .starts_with("label_disk,replicas,clients,")
     );
-    assert_eq!(done.file("tables/summary.tex").matches("ssd").count(), 1);
+    let latex = done.file("tables/summary.tex");
+    let printed = latex.lines().filter(|line| !line.starts_with('%'));
+    assert_eq!(printed.filter(|line| line.contains("ssd")).count(), 1);
 }
 
 #[test]
