@@ -15,7 +15,7 @@ use crate::input::data::Data;
 use crate::input::machine_and_build::{BUILD, HOST, MACHINE, OfEnvironment};
 use crate::input::system::Subject;
 use crate::lists::{distinct, present};
-use crate::prose::listed;
+use crate::prose::{listed, text_if};
 use crate::report::context::Context;
 use crate::report::document::Text;
 use crate::report::sections::finding::{Form, Marks};
@@ -190,12 +190,16 @@ fn consistency(results: &Results<'_>) -> Vec<String> {
     let presented = &results.presented.context;
     // A post-run audit says nothing about consistency during the run.
     let method = if conclusions::has_faults(presented.subject_only()) {
-        "Consistency was tested by fault injection."
+        "Consistency was tested by fault injection.".to_owned()
     } else {
-        "No stress run was made. Post-run audits can check only the final state."
+        let system = text_if(
+            conclusions::has_faults(results.all_systems),
+            format!(" with {}", results.main_system_name()),
+        );
+        format!("No stress run was made{system}. Post-run audits can check only the final state.")
     };
     present([
-        Some(method.to_owned()),
+        Some(method),
         Some(
             results.on_main_system(&conclusions::consistency_for_abstract(
                 presented,

@@ -4,6 +4,7 @@ use telegraft_formats::results::Environment;
 
 use super::experiments::PartReport;
 use super::experiments::subsection::Experiment;
+use super::floats::table_float;
 use super::latex::{list, paragraph, prose};
 use super::workloads;
 use crate::input::data::{Data, Source};
@@ -145,7 +146,7 @@ pub(super) fn method(
         if !workloads.is_empty() {
             // Reports have no such table, so it has no title of its own.
             *overview += "Table~\\ref{tab:workloads} describes the workloads.\n\\providecommand{\\WorkloadsCaption}{Workloads}\n\n";
-            *overview += &workloads.latex_on_wide_page();
+            *overview += &table_float(workloads);
         }
         *overview += "\n";
     }
@@ -159,7 +160,7 @@ pub(super) fn method(
             if id == TableId::Environment && has_experiments {
                 shorten_environment(&mut table, context.data);
             }
-            let table = table.for_readers().latex_on_wide_page();
+            let table = table_float(table.for_readers());
             paragraphs.push(format!(
                 "Table~\\ref{{tab:{name}}} describes {what}.\n\n{table}"
             ));

@@ -3,13 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use super::author::Manuscript;
-use super::floats::float;
+use super::floats::{float, table_float};
 use super::generated::GeneratedFile;
 use super::latex::paragraph;
 use crate::AnalysisError;
 use crate::input::criterion::{self, is_criterion};
 use crate::input::locate::unreadable;
-use crate::report::document::{Table, TableId, Text};
+use crate::report::document::{TableId, Text};
 use crate::report::microbench::compose;
 
 /// The macro that makes `main.tex` show the section.
@@ -49,7 +49,8 @@ pub(super) fn files(directory: &Path) -> Result<Vec<GeneratedFile>, AnalysisErro
         paragraph(&Text::plain(sentences.join(" "))).trim_end(),
         document
             .table(TableId::Parts)
-            .map_or_default(Table::latex_on_wide_page)
+            .cloned()
+            .map_or_default(table_float)
     );
     let mut files = vec![GeneratedFile::tex("parts", &section)];
     for group in &document.sections {
@@ -64,7 +65,7 @@ pub(super) fn files(directory: &Path) -> Result<Vec<GeneratedFile>, AnalysisErro
             .tables()
             .into_iter()
             .find(|table| table.name == group.anchor)
-            .map(|table| table.brief().latex_on_wide_page());
+            .map(|table| table_float(table.brief()));
         files.push(GeneratedFile::tex(
             &group.anchor,
             &(floats + &table.unwrap_or_default()),

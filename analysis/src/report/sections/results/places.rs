@@ -394,11 +394,11 @@ pub(crate) fn table_with(context: &Context<'_>, spell_site: fn(&str) -> String) 
         )
     }));
     let rtts = (!pairs.is_empty()).then(|| format!("RTTs: {}.", pairs.join(", ")));
-    let caption = CAPTION.to_owned() + &rtts.as_ref().map_or_default(|rtts| format!(" {rtts}"));
+    let rtts = Text::plain(rtts.as_ref().map_or_default(|rtts| format!(" {rtts}")))
+        .printed_as(rtts.map(ShortNote::Caveat));
     let groups: Vec<&Group<'_>> = rows.iter().map(|row| row.group).collect();
-    let mut table = context.table(TableId::Places, &caption, &groups, &columns);
-    let printed_rtts = Text::default().printed_as(rtts.map(ShortNote::Caveat));
-    table.caption = table.caption.then(printed_rtts);
+    let mut table = context.table(TableId::Places, "", &groups, &columns);
+    table.caption = Text::parse(CAPTION).then(rtts).then(table.caption);
     table.set_up = set_up(context, &groups);
     if is_unreliable(&rows) {
         table.notes.push(Text::plain(UNRELIABLE));
