@@ -15,7 +15,7 @@ use crate::input::data::Data;
 use crate::input::machine_and_build::{BUILD, HOST, MACHINE, OfEnvironment};
 use crate::input::system::Subject;
 use crate::lists::{distinct, present};
-use crate::prose::{listed, text_if};
+use crate::prose::listed;
 use crate::report::context::Context;
 use crate::report::document::Text;
 use crate::report::sections::finding::{Form, Marks};
@@ -190,16 +190,12 @@ fn consistency(results: &Results<'_>) -> Vec<String> {
     let presented = &results.presented.context;
     // A post-run audit says nothing about consistency during the run.
     let method = if conclusions::has_faults(presented.subject_only()) {
-        "Consistency was tested by fault injection.".to_owned()
+        "Consistency was tested by fault injection."
     } else {
-        let system = text_if(
-            conclusions::has_faults(results.all_systems),
-            format!(" with {}", results.main_system_name()),
-        );
-        format!("No stress run was made{system}. Post-run audits can check only the final state.")
+        "No stress run was made. Post-run audits can check only the final state."
     };
     present([
-        Some(method),
+        Some(method.to_owned()),
         Some(
             results.on_main_system(&conclusions::consistency_for_abstract(
                 presented,

@@ -246,15 +246,11 @@ struct Results<'r> {
 impl Results<'_> {
     /// ⚠ The main system's verdict must not read as that of a system in a subsection.
     fn on_main_system(&self, verdict: &str) -> String {
-        let system = self.main_system_name();
-        text_if(self.has_other_subjects, format!("For {system}: ")) + verdict
-    }
-
-    fn main_system_name(&self) -> &str {
-        match &self.main_system.subject {
+        let system = match &self.main_system.subject {
             Subject::Telegraft => "Telegraft",
             subject => subject.name(),
-        }
+        };
+        text_if(self.has_other_subjects, format!("For {system}: ")) + verdict
     }
 }
 
