@@ -48,11 +48,16 @@ async fn limit(options: &[&str]) -> String {
 
 /// Returns what the report in `out` says about the limit of its run.
 fn limit_in(dir: &Path) -> String {
+    validity_in(dir, "limit")
+}
+
+/// Returns a cell of the run's row in the table `validity`.
+fn validity_in(dir: &Path, key: &str) -> String {
     let table = dir.join("out/tables/validity.csv");
     let table = fs::read_to_string(table).expect("the table exists");
     let mut lines = table.lines();
     let head = lines.next().expect("it has a head").split(',');
-    let column = head.take_while(|name| *name != "limit").count();
+    let column = head.take_while(|name| *name != key).count();
     let mut row = lines.next().expect("it has a run").split(',');
     row.nth(column).expect("it is complete").to_owned()
 }
@@ -109,6 +114,12 @@ async fn when_idle_the_scarce_resource_is_named() {
 /// How often the generator is tried. Other programs may need its only processor, too.
 const TRIES: usize = 5;
 
+/// CPU steal from this percentage on can keep the generator from using its whole CPU. Such a try shows nothing.
+const DISTURBING_STEAL_PERCENT: f64 = 2.0;
+
+/// How many tries with CPU steal are repeated.
+const MAX_DISTURBED_TRIES: usize = 60;
+
 /// Starts a command on this processor alone, ahead of other programs: a generator that shares its processor with a compiler is
 /// not the limit. Linux may divide the time among sessions first, so the command gets one of its own. Only root may raise
 /// these priorities. Other users need an idle machine.
@@ -140,7 +151,8 @@ async fn when_idle_a_generator_with_too_few_processors_is_named() {
     until("null listens", async || TcpStream::connect(target).ok()).await;
     let sends = file(dir.path(), "sends.toml", SENDS);
     let mut found = Vec::new();
-    while found.len() < TRIES {
+    let mut disturbed = 0;
+    while found.len() < TRIES + disturbed && disturbed < MAX_DISTURBED_TRIES {
         let out = path_in(dir.path(), "out");
         let load = ["load", &sends, "--system", "null", "--target", target];
         let length = ["--clients", "32", "--warmup", "300ms", "--duration", "1s"];
@@ -153,7 +165,9 @@ async fn when_idle_a_generator_with_too_few_processors_is_named() {
             assert_eq!(null.ended().await.code, Some(0));
             return;
         }
+        let steal = validity_in(dir.path(), "machine_stolen_percent").parse();
+        disturbed += usize::from(steal.is_ok_and(|steal: f64| steal >= DISTURBING_STEAL_PERCENT));
         fs::remove_dir_all(&out).expect("it was made");
     }
-    panic!("{found:?}");
+    panic!("{found:?}, of which {disturbed} had CPU steal");
 }
