@@ -1,5 +1,5 @@
 # Three replicas with TLS. It needs Kubernetes 1.31, the image of the Dockerfile, and the secret `chat-certs`.
-# docs/hosts.md has the commands.
+# docs/operating/hosts.md has the commands.
 
 # Clients use this name. It leads only to replicas that are ready.
 apiVersion: v1

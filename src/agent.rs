@@ -55,7 +55,7 @@ pub(crate) struct HostArgs {
     /// Run the replicas on other machines: h1,h2,h3 for ssh, or a TOML file.
     ///
     /// Telegraft copies its binary there, and uses TLS. --system-file needs --insecure. See
-    /// docs/hosts.md.
+    /// docs/operating/hosts.md.
     #[arg(long, value_name = "NAMES|FILE")]
     hosts: Option<String>,
     /// Disable TLS on the hosts. Anyone can then use the cluster.

@@ -81,7 +81,7 @@ pub(crate) struct LoadArgs {
     arrival: ArrivalOptions,
     /// Write each operation to samples/RUN.csv.
     ///
-    /// See docs/files.md.
+    /// See docs/reference/files.md.
     #[arg(long, help_heading = heading::OUTPUT)]
     samples: bool,
     #[command(flatten)]

@@ -5,13 +5,13 @@ use std::path::PathBuf;
 
 use telegraft_analysis::report::precision_reached;
 use telegraft_formats::results::ResultsError;
-use telegraft_formats::shell::shell_word;
 use telegraft_formats::suite::{Overrides, SuiteError, parse_fault};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::{Fault, counted};
 use telegraft_generator::driver::Programs;
 use telegraft_loadgen::jobs::JobError;
 use telegraft_loadgen::jobs::bench::{self, Job, SuiteTotals};
+use telegraft_types::shell_word;
 
 use crate::agent::HostArgs;
 use crate::args::{self, LoadArgs};
@@ -175,7 +175,7 @@ struct ProgramArgs {
     system_file: Vec<PathBuf>,
     /// Also benchmark this other telegraft binary, in interleaved trials.
     ///
-    /// --resume needs the option again. docs/compare.md has a recipe for CI.
+    /// --resume needs the option again. docs/reference/compare.md has a recipe for CI.
     #[arg(long, value_name = "FILE")]
     baseline_bin: Option<PathBuf>,
     /// Path of the etcd binary [default: from PATH].

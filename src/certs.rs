@@ -32,7 +32,7 @@ Files:
 
 /// Generate TLS certificates and tokens for a cluster.
 ///
-/// Pass the directory to replicas and clients with --certs. Clients need only ca.pem and a token. docs/tls.md explains renewal,
+/// Pass the directory to replicas and clients with --certs. Clients need only ca.pem and a token. docs/operating/tls.md explains renewal,
 /// and how to use your own CA.
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]

@@ -38,8 +38,8 @@ Exit codes:
   2  invalid arguments
   4  --fail-on-regression found a regression
 
-docs/compare.md explains the columns, the tests and build checks, and
-docs/json.md the JSON.";
+docs/reference/compare.md explains the columns, the tests and build checks, and
+docs/reference/json.md the JSON.";
 
 /// Compare results, and test the differences for significance.
 ///
@@ -47,7 +47,7 @@ docs/json.md the JSON.";
 /// are compared; the output lists the others.
 ///
 /// Instead of a directory, you can give files with the text output of YCSB, hey, oha or etcd's
-/// benchmark. Each run in them is a trial; see docs/other-tools.md.
+/// benchmark. Each run in them is a trial; see docs/reference/other-tools.md.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLE, max_term_width = 80)]
 pub(crate) struct Args {

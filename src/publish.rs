@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use telegraft_analysis::AnalysisError;
 use telegraft_analysis::report::{self, Arguments, Draft};
 use telegraft_formats::results::{ResultDir, ResultsError, RunVerdict};
-use telegraft_formats::shell::shell_word;
 use telegraft_types::say;
+use telegraft_types::shell_word;
 
 use crate::args::Format;
 use crate::exit::{Exit, Failure};
@@ -22,7 +22,7 @@ pub(crate) struct ReportArgs {
     pub(crate) details: bool,
     /// Output format; --json is short for --format json.
     ///
-    /// JSON always contains the full report; see docs/json.md.
+    /// JSON always contains the full report; see docs/reference/json.md.
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: Format,
 }

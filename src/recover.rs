@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use telegraft_cluster::log::{IdentityError, LogError};
 use telegraft_cluster::node::{NodeError, Survivor};
-use telegraft_formats::shell::shell_word;
+use telegraft_types::shell_word;
 
 use crate::exit::{Exit, Failure};
 use crate::{output, tracing_setup};

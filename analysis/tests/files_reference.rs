@@ -1,4 +1,4 @@
-//! Compares `docs/files.md` with the files that the program writes: every column and field is on
+//! Compares `docs/reference/files.md` with the files that the program writes: every column and field is on
 //! the page, and the page has no others.
 
 #![allow(clippy::unwrap_used, reason = "tests may panic")]
@@ -33,7 +33,7 @@ struct Field {
 
 /// The first table below a heading of the page.
 fn documented(heading: &str) -> Vec<Field> {
-    documented_in("docs/files.md", heading)
+    documented_in("docs/reference/files.md", heading)
 }
 
 /// The columns of a CSV file. Most tables leave out the first two, which are those of `runs.csv`.
@@ -136,7 +136,7 @@ fn the_page_has_the_columns_of_the_csv_files() {
     assert_eq!(names(&failures), FailureRow::columns());
     check_columns::<ProbeRow>(&[search]);
 
-    let page = read("docs/files.md");
+    let page = read("docs/reference/files.md");
     let (_, old_results) = page
         .split_once("\n## How old results are read\n")
         .expect("the heading exists");
@@ -302,7 +302,10 @@ fn the_page_has_the_fields_of_a_history() {
     }
     check_fields("## Histories", &written);
     let example = history.lines().take(2).collect::<Vec<_>>().join("\n");
-    assert!(read("docs/files.md").contains(&example), "{example}");
+    assert!(
+        read("docs/reference/files.md").contains(&example),
+        "{example}"
+    );
 }
 
 #[test]
@@ -322,7 +325,10 @@ fn the_page_has_the_columns_of_a_recording() {
     let user = |_| Cow::Borrowed("O'Hara, Scarlett");
     recording.finish(&user, &|_| Cow::Borrowed("Tara")).unwrap();
     let written = fs::read_to_string(path).unwrap();
-    let columns = names(&documented_in("docs/replay.md", "## Recordings")).join(",");
+    let columns = names(&documented_in("docs/reference/replay.md", "## Recordings")).join(",");
     assert_eq!(written.lines().next(), Some(columns.as_str()));
-    assert!(read("docs/replay.md").contains(&written), "{written}");
+    assert!(
+        read("docs/reference/replay.md").contains(&written),
+        "{written}"
+    );
 }

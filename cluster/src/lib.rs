@@ -41,7 +41,6 @@
 //! | module | subject |
 //! |---|---|
 //! | [`descriptors`], [`usage`] | the open files, CPU time and memory of a process |
-//! | [`shell`] | commands that a user can paste |
 //! | [`chat`] | the state machine |
 //! | [`env`](mod@env) | clock, disk, network, threads and randomness |
 //! | [`tls`] | certificates and tokens |
@@ -69,7 +68,6 @@ pub mod env;
 pub mod http;
 pub mod log;
 pub mod node;
-pub mod shell;
 pub mod testbed;
 pub mod tls;
 pub mod usage;

@@ -43,7 +43,7 @@ mod threads;
 
 pub use jobs::load;
 
-/// The files of a result directory, which `docs/files.md` describes.
+/// The files of a result directory, which `docs/reference/files.md` describes.
 pub mod results {
     pub use telegraft_formats::results::{BuildInfo, LatencyUs, ResultDir};
 }

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::Path;
 
-use telegraft_formats::shell::shell_word;
+use telegraft_types::shell_word;
 
 /// `--target` and `--certs`, as a shell needs them.
 #[derive(Debug)]

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::{Command, CommandFactory as _, Parser as _};
+use telegraft_test_support::pages_below;
 
 use super::*;
 use crate::cli::Cli;
@@ -108,9 +109,7 @@ fn every_command_has_examples_that_are_valid() {
 /// Returns the pages of the documentation with their texts.
 fn pages() -> Vec<(PathBuf, String)> {
     let project = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let docs = fs::read_dir(project.join("docs")).expect("there are pages");
-    let docs = docs.map(|page| page.expect("the pages can be listed").path());
-    let docs = docs.filter(|page| page.extension().is_some_and(|extension| extension == "md"));
+    let docs = pages_below(&project.join("docs")).into_iter();
     let others = [
         "README.md",
         "ARCHITECTURE.md",

@@ -212,7 +212,7 @@ fn the_recipe_for_ci_finds_main_from_a_shallow_checkout() {
     if !has_program("git") {
         return;
     }
-    let manual = include_str!("../../docs/compare.md");
+    let manual = include_str!("../../docs/reference/compare.md");
     let (_, section) = manual.split_once("## In CI").expect("it has the recipe");
     let recipe = section.split("```").nth(1).expect("it has a block");
     let steps: Vec<&str> = recipe.lines().filter(|it| it.starts_with("git ")).collect();

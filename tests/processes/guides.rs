@@ -7,6 +7,8 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
+use telegraft_test_support::pages_below;
+
 use crate::runs::{Running, file, telegraft};
 
 /// Runs the commands of a page's tested blocks, and returns how many there are.
@@ -43,12 +45,9 @@ async fn check(page: &Path, results: &Path) -> usize {
 #[tokio::test]
 async fn the_guides_show_what_the_program_prints() {
     let project = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let pages = fs::read_dir(project.join("docs")).unwrap();
     let mut tested = 0;
-    for page in pages.map(|it| it.unwrap().path()) {
-        if page.extension().is_some_and(|it| it == "md") {
-            tested += check(&page, &project.join("results")).await;
-        }
+    for page in pages_below(&project.join("docs")) {
+        tested += check(&page, &project.join("results")).await;
     }
     assert!(tested > 0, "the manual has tested blocks");
 }

@@ -1,4 +1,4 @@
-//! Compares `docs/json.md` with the JSON documents that commands print.
+//! Compares `docs/reference/json.md` with the JSON documents that commands print.
 
 use std::collections::BTreeSet;
 use std::io::Write as _;
@@ -15,10 +15,10 @@ use telegraft_loadgen::jobs::find_max::Limit;
 use telegraft_loadgen::jobs::find_max::job::SearchResult;
 use telegraft_test_support::has_program;
 
-const REFERENCE: &str = include_str!("../../docs/json.md");
+const REFERENCE: &str = include_str!("../../docs/reference/json.md");
 
 /// The page that describes the files.
-const FILES: &str = include_str!("../../docs/files.md");
+const FILES: &str = include_str!("../../docs/reference/files.md");
 
 /// The keys in these objects are names from the results, which the reference writes as `*`.
 const NAMED: [&str; 3] = ["findings", "tables", "tables.*.rows[]"];
@@ -202,7 +202,10 @@ fn the_reference_has_the_keys_of_the_documents_and_no_others() {
 
     let documented = documented();
     let missing: Vec<&String> = found.difference(&documented).collect();
-    assert!(missing.is_empty(), "docs/json.md lacks {missing:#?}");
+    assert!(
+        missing.is_empty(),
+        "docs/reference/json.md lacks {missing:#?}"
+    );
     let unknown: Vec<&String> = documented.difference(&found).collect();
     assert!(unknown.is_empty(), "no document has {unknown:#?}");
 }

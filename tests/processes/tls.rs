@@ -383,7 +383,7 @@ async fn a_socket_opens_for_the_replicas_own_names_and_for_listed_pages() {
 async fn the_recipe_for_kubernetes_covers_the_names_in_the_manifest() {
     let root = env!("CARGO_MANIFEST_DIR");
     let (docs, manifest) = (
-        read(root, "docs/hosts.md"),
+        read(root, "docs/operating/hosts.md"),
         read(root, "deploy/kubernetes.yaml"),
     );
     let between = |text: &str, start, end| {
@@ -432,7 +432,7 @@ async fn certs_warns_of_a_lifetime_that_safari_refuses() {
 #[test]
 fn git_and_docker_ignore_the_secrets_that_the_docs_make() {
     let root = env!("CARGO_MANIFEST_DIR");
-    let docs = read(root, "docs/tls.md") + &read(root, "docs/hosts.md");
+    let docs = read(root, "docs/operating/tls.md") + &read(root, "docs/operating/hosts.md");
     let commands = docs
         .lines()
         .filter_map(|line| line.strip_prefix("telegraft certs "));

@@ -7,8 +7,8 @@
 use std::path::PathBuf;
 
 use telegraft_formats::csv_reader::normal_name;
-use telegraft_formats::shell::shell_word;
 use telegraft_formats::workload::printable;
+use telegraft_types::shell_word;
 
 use crate::error::{Refusal, RepeatedTrials, TableError};
 use crate::names::choices::{Choices, RowKind, option, path_argument};

@@ -228,7 +228,7 @@ impl Draft {
         }
     }
 
-    /// Returns the whole report as one JSON document. `docs/json.md` describes it.
+    /// Returns the whole report as one JSON document. `docs/reference/json.md` describes it.
     ///
     /// # Errors
     /// If a `runs.csv` is not empty but has no readable run.

@@ -9,7 +9,7 @@ use tokio::task::JoinError;
 use super::settings::MIN_SEGMENT_BYTES;
 use crate::log::{IdentityError, LastCopy, LogError, Notice};
 use crate::raft::{LogIndex, NodeId};
-use crate::shell::quote;
+use telegraft_types::shell_word;
 
 /// What to do with a replica that has never had a leader, and whose `--peers` has changed.
 pub(super) const FIRST_PEERS_ADVICE: &str = "This replica's first --peers differed from the present one, \
@@ -97,8 +97,8 @@ pub enum NodeError {
          backups.\nTo keep these messages, stop all replicas, and recover from this one. ⚠ Messages that only the others \
          have are lost. Run:\n  telegraft recover --data-dir {} --yes\nTo follow the other replicas instead, back up this \
          directory, because they overwrite its messages. Then run:\n  rm {}",
-        quote(directory),
-        quote(&directory.join(LastCopy::FILE))
+        shell_word(directory),
+        shell_word(directory.join(LastCopy::FILE))
     )]
     LastCopy {
         /// The data directory.

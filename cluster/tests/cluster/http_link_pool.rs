@@ -169,7 +169,7 @@ async fn a_late_response_of_the_former_leader_closes_no_link_to_the_new_one() {
     assert_eq!(rig.dials(), 2);
 }
 
-/// A limit of open files, and the connections to the leader that `docs/limits.md` gives for it.
+/// A limit of open files, and the connections to the leader that `docs/reference/limits.md` gives for it.
 const FILE_LIMIT: u64 = 1024;
 const MAX_LINKS: usize = 880;
 

@@ -1,4 +1,4 @@
-//! Compares `docs/http.md` with the server, and runs the page's examples.
+//! Compares `docs/reference/http.md` with the server, and runs the page's examples.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;

@@ -9,6 +9,7 @@ mod conditions;
 mod limits;
 mod link_counts;
 mod modes;
+mod shell;
 mod stderr;
 mod timing;
 
@@ -16,6 +17,7 @@ pub use conditions::{Conditions, MAX_ROUND_TRIP, MAX_SYNC_TIME, MIN_BYTES_PER_S,
 pub use limits::{DEFAULT_MAILBOX_SIZE, MAX_BATCH, MAX_LIMIT, MAX_MAILBOX_SIZE};
 pub use link_counts::LinkCounts;
 pub use modes::{Consistency, Durability, Mailbox};
+pub use shell::shell_word;
 pub use telegraft_raft::NodeId;
 pub use timing::{
     ELECTION_TIMEOUT, ElectionTimeout, HEARTBEATS_PER_TIMEOUT, LONGEST_ADVISED_TIMEOUT,

@@ -7,7 +7,7 @@ use std::path::{self, Component, Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-use crate::shell::shell_word;
+use telegraft_types::shell_word;
 
 static HOME: LazyLock<Home> =
     LazyLock::new(|| Home::new(sudo_caller_home().into_iter().chain(env::home_dir())));

@@ -9,7 +9,6 @@
 //! |---|---|
 //! | [`encoding`] | bytes as text |
 //! | [`progress`] | the progress bar of a long reading |
-//! | [`shell`] | words of commands that a user can paste |
 //! | [`home`] | paths without the user's home directory |
 //! | [`csv_reader`] | CSV files as people save them |
 //! | [`workload`] | what clients do and when, and recordings of it |
@@ -31,7 +30,6 @@ pub mod places;
 pub mod progress;
 pub mod results;
 pub mod settings;
-pub mod shell;
 pub mod suite;
 pub mod systems;
 pub mod workload;

@@ -220,8 +220,11 @@ fn possible_dotnet_ticks_are_rejected_unless_another_row_rules_them_out() {
 /// Runs the command that follows `title` in the manual on these files, and returns the sends of its
 /// export.
 fn convert_as_documented(title: &str, files: &[(&str, &str)]) -> Vec<String> {
-    let manual =
-        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/replay.md")).unwrap();
+    let manual = fs::read_to_string(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../docs/reference/replay.md"
+    ))
+    .unwrap();
     let (_, section) = manual.split_once(&format!("\n{title}")).unwrap();
     let command = section
         .split("```")

@@ -49,7 +49,7 @@ pub struct KnownBug {
     pub name: String,
     /// What it does, in a sentence.
     pub about: String,
-    /// The number of the fault in `docs/faults.md` that a cluster with this bug does not survive.
+    /// The number of the fault in `docs/operating/faults.md` that a cluster with this bug does not survive.
     pub fault: u8,
     /// Whether clients of real processes can be expected to see the effect when processes are killed or
     /// paused and links are cut or slow. The other bugs need a power cut, a bad disk, a wrong clock, rare

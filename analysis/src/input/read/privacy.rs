@@ -7,6 +7,7 @@ use std::path::Path;
 use telegraft_formats::home;
 use telegraft_formats::results::logins::host_names;
 use telegraft_formats::results::{OrOther, Testbed};
+use telegraft_types::shell_word;
 
 use crate::input::read::Directory;
 use crate::lists::distinct;
@@ -79,14 +80,7 @@ fn portable_command(command: &str) -> String {
     if !is_changed {
         return command.to_owned();
     }
-    // `shlex` would also quote a list like `kill,pause`.
-    let quoted = words.iter().map(|word| {
-        let parts = word
-            .split(',')
-            .map(|part| shlex::try_quote(part).unwrap_or_default());
-        parts.collect::<Vec<_>>().join(",")
-    });
-    quoted.collect::<Vec<_>>().join(" ")
+    Vec::from_iter(words.iter().map(shell_word)).join(" ")
 }
 
 /// Returns the messages that may quote a program's output, or name a file or a host.

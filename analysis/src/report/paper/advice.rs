@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::path::Path;
 
-use telegraft_formats::shell::shell_word;
+use telegraft_types::shell_word;
 
 use super::Results;
 use super::author::{AuthorFiles, Manuscript, Role};

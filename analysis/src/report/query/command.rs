@@ -1,7 +1,7 @@
 //! Writes the command lines that reports and errors suggest.
 
 use telegraft_formats::home;
-use telegraft_formats::shell::shell_word;
+use telegraft_types::shell_word;
 
 use super::dataset::as_argument;
 use super::{Filter, PlotLayout, Query, TableLayout};

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use telegraft_formats::shell::shell_word;
+use telegraft_types::shell_word;
 
 use super::dataset::{
     Annotations, Dimension, DimensionKind, MetricInfo, Row, partition, with_unit,

@@ -2,8 +2,8 @@
 
 use telegraft_formats::results::ELECTION;
 use telegraft_formats::settings::Setting;
-use telegraft_formats::shell::shell_word;
 use telegraft_formats::workload::counted;
+use telegraft_types::shell_word;
 
 use super::dataset::{
     Dataset, Dimension, DimensionKind, MetricInfo, MetricKind, Reading, Row, partition, same_name,

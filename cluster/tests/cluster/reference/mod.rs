@@ -1,4 +1,4 @@
-//! Reads `docs/http.md`: its routes, tables and examples.
+//! Reads `docs/reference/http.md`: its routes, tables and examples.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -29,7 +29,7 @@ pub(crate) struct Route {
 
 impl Page {
     pub(crate) fn read() -> Page {
-        let text = source("../docs/http.md");
+        let text = source("../docs/reference/http.md");
         let mut routes = Vec::new();
         for chapter in text.split("\n## ") {
             let mut sections = chapter.split("\n### `");

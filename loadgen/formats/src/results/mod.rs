@@ -1,6 +1,6 @@
 //! The files of a result directory: their formats, and how they are written and read.
 //!
-//! The analysis needs these files and nothing else. `docs/files.md` describes each file for users.
+//! The analysis needs these files and nothing else. `docs/reference/files.md` describes each file for users.
 //!
 //! | file | subject |
 //! |---|---|

@@ -159,6 +159,6 @@ mod tests {
             "{error}"
         );
         let limit = format!("\n| `{}` | {} MiB", RunRow::FILE, MAX_RUNS_BYTES >> 20);
-        assert!(include_str!("../../../../docs/limits.md").contains(&limit));
+        assert!(include_str!("../../../../docs/reference/limits.md").contains(&limit));
     }
 }

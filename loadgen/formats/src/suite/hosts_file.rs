@@ -1,4 +1,4 @@
-//! Reads the hosts of `--hosts`: a list of names, or a file. `docs/hosts.md` describes both.
+//! Reads the hosts of `--hosts`: a list of names, or a file. `docs/operating/hosts.md` describes both.
 
 use std::net::IpAddr;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! The built-in systems, one row each. `docs/peers.md` says how to add one.
+//! The built-in systems, one row each. `docs/reference/peers.md` says how to add one.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;

@@ -74,7 +74,7 @@ mod tests {
 
     #[test]
     fn the_documentation_states_these_bounds() {
-        let text = include_str!("../../../../docs/limits.md");
+        let text = include_str!("../../../../docs/reference/limits.md");
         for (number, what) in [
             (*POPULATION.end() as u64, "users"),
             (*POPULATION.end() as u64, "rooms"),

@@ -13,7 +13,7 @@
 //! | `multiplexed.rs` | sessions that share their connections, for etcd and NATS |
 //! | `installed.rs` | finds the binaries of other systems on this machine |
 //!
-//! `docs/peers.md` says how to add a system.
+//! `docs/reference/peers.md` says how to add a system.
 
 mod backoff;
 mod etcd;

@@ -71,7 +71,7 @@ pub enum InterfaceError {
     #[error(
         "the replicas acknowledged writes, but no traffic passed the proxies with which this job cuts or delays their links.\n\
          Each replica must bind {{peer_listen}}, and dial the addresses in {{peers}} over TCP. A runtime that finds its peers by itself, \
-         such as distributed Erlang or Akka, must be given these addresses: see docs/actor-runtimes.md.\n\
+         such as distributed Erlang or Akka, must be given these addresses: see docs/reference/actor-runtimes.md.\n\
          Jobs without link faults and delays still work, such as `bench write-heavy` and `stress --faults kill,pause,restart`"
     )]
     BypassedProxies,

@@ -1,4 +1,4 @@
-//! Chooses the files of a user's program that the hosts get. `docs/hosts.md` has the rules.
+//! Chooses the files of a user's program that the hosts get. `docs/operating/hosts.md` has the rules.
 //!
 //! ⚠ Hosts may be shared with strangers, so nothing else of the user's may leave the machine.
 

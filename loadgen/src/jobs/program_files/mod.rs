@@ -1,5 +1,5 @@
 //! Notices if a user's program or the baseline changes during a job, or before its resume.
-//! `docs/rules.md` has the rules.
+//! `docs/reference/rules.md` has the rules.
 //!
 //! | file | subject |
 //! |---|---|

@@ -5,7 +5,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use rustix::process::{getegid, geteuid};
-use telegraft_cluster::shell::quote;
+use telegraft_types::shell_word;
 
 use super::directory::Directories;
 use crate::layout::replica_dir;
@@ -23,9 +23,9 @@ fn repair(path: &Path) -> String {
     let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
     if has_other_owner(&path) {
         let (user, group) = (geteuid().as_raw(), getegid().as_raw());
-        format!("sudo chown -R {user}:{group} {}", quote(&path))
+        format!("sudo chown -R {user}:{group} {}", shell_word(&path))
     } else {
-        format!("chmod -R u+rwX {}", quote(&path))
+        format!("chmod -R u+rwX {}", shell_word(&path))
     }
 }
 

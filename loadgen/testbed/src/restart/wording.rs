@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use telegraft_cluster::raft::NodeId;
-use telegraft_cluster::shell::quote;
+use telegraft_types::shell_word;
 
 use super::decision::{Loss, Plan, Refusal};
 use super::directory::{Directories, Directory};
@@ -283,9 +283,12 @@ fn commands(data_dir: &Path, remedy: &Remedy) -> Vec<String> {
     let mut commands = Vec::new();
     let aside = free_name(data_dir);
     if !moved.is_empty() {
-        let sources: Vec<String> = moved.iter().map(|number| quote(&path(*number))).collect();
-        commands.push(format!("mkdir {}", quote(&aside)));
-        commands.push(format!("mv {} {}", sources.join(" "), quote(&aside)));
+        let sources: Vec<String> = moved
+            .iter()
+            .map(|number| shell_word(path(*number)))
+            .collect();
+        commands.push(format!("mkdir {}", shell_word(&aside)));
+        commands.push(format!("mv {} {}", sources.join(" "), shell_word(&aside)));
     }
     for (replica, number) in renamed {
         let source = if moved.contains(&number) {
@@ -293,10 +296,14 @@ fn commands(data_dir: &Path, remedy: &Remedy) -> Vec<String> {
         } else {
             path(number)
         };
-        commands.push(format!("mv {} {}", quote(&source), quote(&path(replica))));
+        commands.push(format!(
+            "mv {} {}",
+            shell_word(&source),
+            shell_word(path(replica))
+        ));
     }
     if let Some(replica) = remedy.recovered {
-        let directory = quote(&path(replica));
+        let directory = shell_word(path(replica));
         commands.push(format!("telegraft recover --data-dir {directory} --yes"));
     }
     commands

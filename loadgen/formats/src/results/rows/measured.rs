@@ -1,7 +1,7 @@
 //! The measured columns of `runs.csv` that [`RunRow`](super::RunRow) has no fields for.
 //!
 //! A new column needs a variant here, an entry in `column.rs`, the code that derives it, and a
-//! line in `docs/files.md`.
+//! line in `docs/reference/files.md`.
 
 use std::collections::BTreeMap;
 

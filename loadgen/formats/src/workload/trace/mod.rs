@@ -1,6 +1,6 @@
 //! Recordings of chat traffic and exports of other chats, which can be replayed.
 //!
-//! Both are CSV files; `docs/replay.md` has their format. A [`Recording`] writes these columns
+//! Both are CSV files; `docs/reference/replay.md` has their format. A [`Recording`] writes these columns
 //! while a load runs:
 //!
 //! ```text

@@ -22,13 +22,13 @@ pub enum OtherFormat {
     Compressed(&'static str),
     /// JSON, as most chat services export it.
     #[error(
-        "it is JSON, and a replay needs CSV with a time and a user for each message. docs/replay.md has jq commands that \
+        "it is JSON, and a replay needs CSV with a time and a user for each message. docs/reference/replay.md has jq commands that \
          convert the exports of Slack, Discord and Telegram"
     )]
     Json,
     /// HTML or XML.
     #[error(
-        "it is HTML or XML, and a replay needs CSV: export the chat as CSV, or as JSON, which docs/replay.md shows how to convert"
+        "it is HTML or XML, and a replay needs CSV: export the chat as CSV, or as JSON, which docs/reference/replay.md shows how to convert"
     )]
     Markup,
     /// A chat as plain text.
