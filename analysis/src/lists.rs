@@ -1,7 +1,8 @@
 //! Helpers that deduplicate, group and split lists. The items keep their order.
 
-use std::collections::HashMap;
 use std::hash::Hash;
+
+use rustc_hash::FxHashMap;
 
 /// Returns the items without repetitions, in the order of their first appearance.
 pub(crate) fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
@@ -21,7 +22,7 @@ pub(crate) fn grouped_by<T, K: Eq + Hash>(
     key: impl Fn(&T) -> K,
 ) -> Vec<Vec<T>> {
     let mut groups: Vec<Vec<T>> = Vec::new();
-    let mut indexes = HashMap::new();
+    let mut indexes = FxHashMap::default();
     for item in items {
         let index = *indexes.entry(key(&item)).or_insert(groups.len());
         match groups.get_mut(index) {
@@ -47,7 +48,7 @@ pub(crate) fn grouped_by_key_and_fit<T, K: Eq + Hash>(
     fits: impl Fn(&[T], &T) -> bool,
 ) -> Vec<Vec<T>> {
     let mut groups: Vec<Vec<T>> = Vec::new();
-    let mut indexes_by_key: HashMap<K, Vec<usize>> = HashMap::new();
+    let mut indexes_by_key: FxHashMap<K, Vec<usize>> = FxHashMap::default();
     for item in items {
         let indexes = indexes_by_key.entry(key(&item)).or_default();
         match indexes.iter().find(|at| fits(&groups[**at], &item)) {

@@ -3,15 +3,15 @@
 //! A group's results come from its included trials (`input/run/inclusion.rs`). The report lists the
 //! invalid ones separately.
 
-use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 
+use rustc_hash::FxHashMap;
 use telegraft_formats::results::cause::overload;
 use telegraft_formats::results::{Latencies, LatencyUs, Percentile, RunLine, RunRow};
 use telegraft_formats::settings::Setting;
 
 use super::distortion::{self, DistortedRun};
-use super::metric::{Metric, PooledValue};
+use super::metric::{self, Metric, PooledValue};
 use super::settings::{Aspect, CLOSED, Settings, settings};
 use super::{cpu, id};
 use crate::input::data::Data;
@@ -61,8 +61,8 @@ type CachedLatencies = Option<Arc<PooledLatencies>>;
 #[derive(Debug, Default)]
 struct Cache {
     /// Pooled latencies by operation and suffix.
-    pooled: Mutex<HashMap<(Op, String), CachedLatencies>>,
-    pooled_values: Mutex<HashMap<(Op, Metric), PooledValue>>,
+    pooled: Mutex<FxHashMap<(Op, String), CachedLatencies>>,
+    pooled_values: Mutex<FxHashMap<(Op, Metric), PooledValue>>,
 }
 
 /// A report has one group for each configuration, so a group equals only itself.
@@ -252,13 +252,20 @@ impl<'a> Group<'a> {
                 return PooledValue::Missing;
             }
             let trials = self.per_trial(|run| metric.trial_value(run, op));
-            let mut pooled = metric.pool(&trials.iter().collect::<Vec<_>>());
+            let trials: Vec<_> = trials.iter().collect();
+            let Metric::Response(percentile) = metric else {
+                return metric.pool(&trials);
+            };
+            let Some(latencies) = self.latencies(op, "") else {
+                return metric.pool(&trials);
+            };
+            if latencies.rows.is_empty() {
+                return metric::pool_with(&trials, latencies.at(percentile));
+            }
+            let mut pooled = metric.pool(&trials);
             // Without histograms, use the median trial's percentile, as `Pooled::at` does, so that
             // plots and tables agree.
             if let PooledValue::Known(estimate) = &mut pooled
-                && let Metric::Response(percentile) = metric
-                && let Some(latencies) = self.latencies(op, "")
-                && !latencies.rows.is_empty()
                 && let LatencyUs::Known(us) = latencies.at(percentile)
             {
                 estimate.value = us as f64;

@@ -300,28 +300,8 @@ impl Metric {
         });
         let pooled = self
             .percentile()
-            .and_then(|at| TrialValue::from_latency(Responses::together(histograms).at(at)));
-        let trial_sample = sample(trials);
-        match pooled {
-            Some(TrialValue::Known(0.0)) => PooledValue::Zero,
-            Some(TrialValue::Known(value)) => PooledValue::Known(Estimate {
-                value,
-                interval: trial_sample.and_then(|sample| sample.mean().interval_of_pooled(value)),
-                trials: trials.len(),
-            }),
-            Some(_) => PooledValue::BeyondTimeout,
-            None if trials.contains(&&TrialValue::BeyondTimeout) => PooledValue::BeyondTimeout,
-            None if trials
-                .iter()
-                .all(|trial| trial.known_or_infinite().is_none()) =>
-            {
-                PooledValue::Missing
-            }
-            None => match trial_sample {
-                Some(sample) => PooledValue::Known(sample.estimate()),
-                None => PooledValue::Zero,
-            },
-        }
+            .map(|at| Responses::together(histograms).at(at));
+        pool_with(trials, pooled.unwrap_or(LatencyUs::None))
     }
 
     pub(crate) fn better(self) -> Better {
@@ -343,6 +323,31 @@ impl Metric {
                 .exp2(),
             None => 0.0,
         }
+    }
+}
+
+/// Like [`Metric::pool`], given the `percentile` of the trials' histograms together, if they have any.
+pub(super) fn pool_with(trials: &[&TrialValue], percentile: LatencyUs) -> PooledValue {
+    let trial_sample = sample(trials);
+    match TrialValue::from_latency(percentile) {
+        Some(TrialValue::Known(0.0)) => PooledValue::Zero,
+        Some(TrialValue::Known(value)) => PooledValue::Known(Estimate {
+            value,
+            interval: trial_sample.and_then(|sample| sample.mean().interval_of_pooled(value)),
+            trials: trials.len(),
+        }),
+        Some(_) => PooledValue::BeyondTimeout,
+        None if trials.contains(&&TrialValue::BeyondTimeout) => PooledValue::BeyondTimeout,
+        None if trials
+            .iter()
+            .all(|trial| trial.known_or_infinite().is_none()) =>
+        {
+            PooledValue::Missing
+        }
+        None => match trial_sample {
+            Some(sample) => PooledValue::Known(sample.estimate()),
+            None => PooledValue::Zero,
+        },
     }
 }
 

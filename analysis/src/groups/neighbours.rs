@@ -1,8 +1,7 @@
 //! Finds the configurations that differ from one only in certain settings, without comparing all
 //! pairs. A sweep may have hundreds of configurations.
 
-use std::collections::HashMap;
-
+use rustc_hash::FxHashMap;
 use telegraft_formats::settings::Setting;
 
 use super::differences::differ_only_in_settings;
@@ -51,12 +50,12 @@ impl<'c> FixedValues<'c> {
 #[derive(Debug)]
 pub(crate) struct Neighbours<'c, 'a> {
     free: Vec<Setting>,
-    by_fixed_values: HashMap<FixedValues<'c>, Vec<&'c Group<'a>>>,
+    by_fixed_values: FxHashMap<FixedValues<'c>, Vec<&'c Group<'a>>>,
 }
 
 impl<'c, 'a> Neighbours<'c, 'a> {
     pub(crate) fn among(groups: impl IntoIterator<Item = &'c Group<'a>>, free: &[Setting]) -> Self {
-        let mut by_fixed_values: HashMap<_, Vec<_>> = HashMap::new();
+        let mut by_fixed_values: FxHashMap<_, Vec<_>> = FxHashMap::default();
         for group in groups {
             let similar = by_fixed_values.entry(FixedValues::of(group, free));
             similar.or_default().push(group);

@@ -1,10 +1,10 @@
 //! The dagger on values that may be distorted, and the footnotes below a report's plot.
 
+use super::Plot;
 use super::canvas::Canvas;
 use super::drawing::Anchor;
 use super::style::Paint;
 use super::text::{FontStyle, LINE_HEIGHT, float, wrap_whole};
-use super::{Plot, svg};
 use crate::prose::text_if;
 
 /// The fonts of PDF and PNG lack the warning sign of the tables. LaTeX's tables have this sign too.
@@ -45,7 +45,6 @@ impl Plot {
         // The taller background and the footnote go behind the plot.
         let behind = canvas.finish(drawing.producer).elements;
         drawing.elements.splice(..0, behind);
-        self.svg = svg::svg(drawing, &self.name, &self.title, &self.alt);
         self
     }
 }

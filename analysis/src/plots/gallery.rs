@@ -487,11 +487,11 @@ fn manual_gallery() {
         );
         for plot in &plots {
             // Plots without any input share a name, so only the page shows all of them.
-            std::fs::write(directory.join(format!("{}.svg", plot.name)), &plot.svg).unwrap();
+            std::fs::write(directory.join(format!("{}.svg", plot.name)), plot.svg()).unwrap();
             std::fs::write(directory.join(format!("{}.pdf", plot.name)), plot.pdf()).unwrap();
             html += &format!(
                 "<figure>{}<figcaption><b>{}.</b> {}<br><small>{}</small></figcaption></figure>",
-                plot.svg,
+                plot.svg(),
                 escape(&plot.title),
                 escape(&plot.caption),
                 escape(&plot.alt)

@@ -87,12 +87,15 @@ pub(crate) struct Plot {
     /// Complete sentences that readers need to understand the plot: how it was drawn, and what was
     /// left out. May be empty.
     pub(crate) caption: String,
-    pub(crate) svg: String,
-    /// The source of the PDF and the PNG, which are rendered only on demand.
+    /// The source of the SVG, the PDF and the PNG, which are rendered only on demand.
     pub(crate) drawing: Drawing,
 }
 
 impl Plot {
+    pub(crate) fn svg(&self) -> String {
+        svg::svg(&self.drawing, &self.name, &self.title, &self.alt)
+    }
+
     /// Returns the same plot in light colours, for papers.
     pub(crate) fn pdf(&self) -> Vec<u8> {
         pdf::pdf(&self.drawing, &self.title, &self.alt)
@@ -181,11 +184,9 @@ impl Heading {
     }
 
     fn plot_drawing(&self, drawing: Drawing, alt: String, caption: &[String]) -> Plot {
-        let name = text::slug(&self.name);
         Plot {
-            svg: svg::svg(&drawing, &name, &self.title, &alt),
             drawing,
-            name,
+            name: text::slug(&self.name),
             title: self.title.clone(),
             alt,
             caption: caption.join(" "),

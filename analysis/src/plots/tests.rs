@@ -25,8 +25,9 @@ use super::{Colour, Heading, Latency, Mark, MarkKind, Plot, pdf};
 /// Panics if the SVG is malformed, lacks a description, or draws anything outside its bounds, or if
 /// the PDF has other texts.
 fn check(plot: &Plot) {
-    let document = roxmltree::Document::parse(&plot.svg)
-        .unwrap_or_else(|problem| panic!("{problem}: {}", plot.svg));
+    let svg = plot.svg();
+    let document =
+        roxmltree::Document::parse(&svg).unwrap_or_else(|problem| panic!("{problem}: {svg}"));
     let root = document.root_element();
     assert_eq!(root.attribute("role"), Some("img"));
     assert_eq!(root.attribute("class"), Some("telegraft-plot"));
@@ -118,7 +119,7 @@ fn numbers(text: &str) -> Vec<f64> {
 /// Counts the lines with the colour of a series.
 fn count_polylines(plot: &Plot, class: &str) -> usize {
     let line = |line: &&str| line.starts_with("<polyline") && line.contains(class);
-    plot.svg.lines().filter(line).count()
+    plot.svg().lines().filter(line).count()
 }
 
 #[test]
@@ -132,10 +133,10 @@ fn plots_are_well_formed_and_stay_within_their_bounds() {
                 .all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-'))
         );
         assert!(
-            plot.svg.len() < 60_000,
+            plot.svg().len() < 60_000,
             "{} has {} bytes",
             plot.name,
-            plot.svg.len()
+            plot.svg().len()
         );
     }
 }
@@ -161,7 +162,7 @@ fn every_series_has_a_line_and_a_label() {
     let input = percentiles_input();
     let plot = percentiles::draw(&input);
     for (index, series) in input.panels[0].iter().enumerate() {
-        assert!(plot.svg.contains(&series.label));
+        assert!(plot.svg().contains(&series.label));
         // One line in the legend and one in the panel.
         let class = ["r1", "r2", "r3", "null"][index];
         let lines = count_polylines(&plot, &format!("class=\"l-{class}\""));
@@ -193,7 +194,7 @@ fn empty_plots_say_so() {
         floor::draw(&Heading::default(), &[]),
     ] {
         check(&plot);
-        assert!(plot.svg.contains(">no data<") && plot.alt.contains("no data"));
+        assert!(plot.svg().contains(">no data<") && plot.alt.contains("no data"));
         assert!(plot.drawing.is_blank, "{}", plot.alt);
     }
 }
@@ -225,13 +226,13 @@ fn long_runs_show_their_worst_seconds() {
     check(&plot);
     assert!(plot.alt.contains("worst 1 s p99 777 ms"));
     // The axis includes the worst second, so it was not averaged.
-    assert!(plot.svg.contains(">1,000</text>"));
+    assert!(plot.svg().contains(">1,000</text>"));
 }
 
 #[test]
 fn intervals_and_trials_are_drawn_and_described() {
     let plot = sweep::draw(&replicas_input());
-    assert!(plot.caption.contains("95 % CIs") && plot.svg.contains("individual trials"));
+    assert!(plot.caption.contains("95 % CIs") && plot.svg().contains("individual trials"));
     assert!(
         plot.alt.contains("25,800 [24,500, 27,100] at 1"),
         "{}",
@@ -261,10 +262,10 @@ fn an_outlying_interval_does_not_set_the_axis() {
     });
     let plot = sweep::draw(&input);
     check(&plot);
-    assert!(plot.svg.contains(">50,000</text>") && !plot.svg.contains(">100,000</text>"));
+    assert!(plot.svg().contains(">50,000</text>") && !plot.svg().contains(">100,000</text>"));
     // Only such a whisker is faint.
     let faint = r#"stroke-opacity="0.35""#;
-    assert!(plot.svg.contains(faint) && !sweep::draw(&replicas_input()).svg.contains(faint));
+    assert!(plot.svg().contains(faint) && !sweep::draw(&replicas_input()).svg().contains(faint));
     assert!(
         plot.caption.contains("extends beyond the axis"),
         "{}",
@@ -274,7 +275,8 @@ fn an_outlying_interval_does_not_set_the_axis() {
 
 /// Returns the text of each tooltip, with the x coordinate of its centre.
 fn tooltips(plot: &Plot) -> Vec<(String, f64)> {
-    let document = roxmltree::Document::parse(&plot.svg).unwrap();
+    let svg = plot.svg();
+    let document = roxmltree::Document::parse(&svg).unwrap();
     let is_tooltip = |node: &roxmltree::Node| node.has_tag_name("rect") && node.has_children();
     let tooltip = |node: roxmltree::Node| {
         let [x, width] = ["x", "width"].map(|name| numbers(node.attribute(name).unwrap())[0]);
@@ -350,7 +352,7 @@ fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
         input.x_values = x_values;
         let plot = sweep::draw(&input);
         assert_eq!(
-            plot.svg.matches("[log]").count(),
+            plot.svg().matches("[log]").count(),
             if is_log { 2 } else { 0 }
         );
         // The value is proportional to the setting, so the line is straight.
@@ -371,7 +373,8 @@ fn first_hue_lines(plot: &Plot) -> Vec<Vec<[f64; 2]>> {
 }
 
 fn lines_of_class(plot: &Plot, class: &str) -> Vec<Vec<[f64; 2]>> {
-    let document = roxmltree::Document::parse(&plot.svg).unwrap();
+    let svg = plot.svg();
+    let document = roxmltree::Document::parse(&svg).unwrap();
     let nodes = document
         .descendants()
         .filter(|node| node.attribute("class") == Some(class));
@@ -429,7 +432,7 @@ fn quantities_are_side_by_side() {
     let plot = sweep::draw(&latency_replicas_input());
     for axis in ["p50", "p99"] {
         let axis = format!(">{axis} latency (ms)</text>");
-        assert!(plot.svg.contains(&axis), "{}", plot.svg);
+        assert!(plot.svg().contains(&axis), "{}", plot.svg);
     }
     assert!(
         plot.alt
@@ -448,7 +451,7 @@ fn quantities_are_side_by_side() {
 #[test]
 fn lag_is_shown_only_in_entries() {
     let plot = lag::draw(&lag_input());
-    assert!(plot.svg.contains("lag (entries"));
+    assert!(plot.svg().contains("lag (entries"));
     assert!(plot.alt.contains(" entries, mean "), "{}", plot.alt);
     assert!(!plot.alt.contains(" ms"), "{}", plot.alt);
 }
@@ -460,7 +463,7 @@ fn labels_are_escaped() {
     input.heading.title = "</title><b>".to_owned();
     let plot = percentiles::draw(&input);
     check(&plot);
-    assert!(!plot.svg.contains("<script>") && !plot.svg.contains("<b>"));
+    assert!(!plot.svg().contains("<script>") && !plot.svg().contains("<b>"));
 }
 
 #[test]

@@ -298,7 +298,8 @@ mod tests {
 
     /// Returns all texts, and panics if the SVG is malformed or draws anything outside its bounds.
     fn texts(plot: &Plot) -> Vec<String> {
-        let document = roxmltree::Document::parse(&plot.svg).expect("it is well-formed");
+        let svg = plot.svg();
+        let document = roxmltree::Document::parse(&svg).expect("it is well-formed");
         let numbers = |text: &str| -> Vec<f64> {
             let numbers = text.split([' ', ',']);
             numbers

@@ -61,6 +61,7 @@ use document::{Document, TableId};
 use outline::{Entry, Outline};
 use output::values::{Values, ValuesFile};
 use output::{earlier, files, json, markdown, values};
+use sections::compose::Plots;
 use single_experiment::{OwnReport, OwnTerminal};
 
 /// A report.
@@ -123,54 +124,47 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
     let Outline { whole, entries, .. } = Outline::read(arguments, percentiles)?;
     let contexts: Vec<Context<'_>> = entries.par_iter().map(Entry::context).collect();
     let with_contexts = || entries.par_iter().zip(&contexts);
-    let own_reports = with_contexts().map(|(entry, context)| {
-        let report = OwnReport::new(entry, context);
-        let terminal = OwnTerminal::new(context, &report);
-        (report, terminal)
-    });
+    let own_reports =
+        with_contexts().map(|(entry, context)| OwnReport::new(entry, context, Plots::Drawn));
     let values = with_contexts().map(|(entry, context)| {
         let has_prefix = entries.len() > 1 && entry.part.is_experiment();
         let prefix = has_prefix.then(|| entry.name.macro_prefix());
         Values::new(context, prefix, &entry.findings(context))
     });
-    let ((own_reports, terminals), values): ((Vec<_>, Vec<_>), Vec<_>) =
-        rayon::join(|| own_reports.unzip(), || values.collect());
+    let (own_reports, values): (Vec<_>, Vec<_>) =
+        rayon::join(|| own_reports.collect(), || values.collect());
     let keyed: Vec<_> = own_reports.iter().map(OwnReport::keyed).collect();
-    let values_of = |context: &Context<'_>| values::file(context, &values, &keyed);
-    let (combined, report, values) = if let [only] = &own_reports[..] {
-        let report = Report {
-            markdown: markdown::markdown(&only.document),
-            terminal: terminals[0].details.clone(),
-        };
-        (None, report, values_of(&contexts[0]))
-    } else {
-        let context = Context::new(&whole);
-        let combine = || {
-            let summary = combined::summary(&context, &own_reports);
+    let of_several = (entries.len() > 1).then(|| Context::new(&whole));
+    let combine = || {
+        let combined = of_several.as_ref().map(|context| {
+            let summary = combined::summary(context, &own_reports);
             let document = combined::document(&whole, &summary, &entries, &own_reports);
-            let report = Report {
-                markdown: markdown::markdown(&document),
-                terminal: combined::terminal::details(
-                    &whole,
-                    &summary,
-                    &document,
-                    &own_reports,
-                    &terminals,
-                ),
-            };
-            (Some((summary, document)), report)
-        };
-        let ((combined, report), values) = rayon::join(combine, || values_of(&context));
-        (combined, report, values)
+            (summary, document)
+        });
+        let document = combined.as_ref().map(|(_, document)| document);
+        let markdown = markdown::markdown(document.unwrap_or(&own_reports[0].document));
+        (combined, markdown)
     };
-    drop(contexts);
+    let terminals = (&contexts, &own_reports).into_par_iter();
+    let terminals = terminals.map(|(context, report)| OwnTerminal::new(context, report));
+    let (values, ((combined, markdown), terminals)) = rayon::join(
+        || values::file(of_several.as_ref().unwrap_or(&contexts[0]), &values, &keyed),
+        || rayon::join(combine, || terminals.collect::<Vec<_>>()),
+    );
+    let terminal = match &combined {
+        Some((summary, document)) => {
+            combined::terminal::details(&whole, summary, document, &own_reports, &terminals)
+        }
+        None => terminals[0].details.clone(),
+    };
+    drop((contexts, of_several));
     Ok(Draft {
         whole,
         entries,
         own_reports,
         terminals,
         combined,
-        report,
+        report: Report { markdown, terminal },
         values,
         with_png: false,
     })

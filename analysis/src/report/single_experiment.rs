@@ -8,7 +8,7 @@ use crate::report::keys::Configurations;
 use crate::report::outline::Entry;
 use crate::report::output::terminal;
 use crate::report::output::values::{KeyedReport, key_comments};
-use crate::report::sections::compose::compose;
+use crate::report::sections::compose::{Plots, compose};
 use crate::report::sections::finding::{self, Form, Suite};
 use crate::report::sections::summary::{Layout, Summary};
 use crate::report::wording::precedence::has_built_in_suite;
@@ -37,10 +37,10 @@ pub(crate) struct OwnReport {
 }
 
 impl OwnReport {
-    pub(crate) fn new(entry: &Entry, context: &Context<'_>) -> OwnReport {
+    pub(crate) fn new(entry: &Entry, context: &Context<'_>, plots: Plots) -> OwnReport {
         let summary = Summary::new(context);
         let is_built_in_suite = has_built_in_suite(context);
-        let mut document = compose(context, &summary);
+        let mut document = compose(context, &summary, plots);
         document.edit_tables(&|table| {
             table.key_comments = key_comments(&entry.name.id, table, is_built_in_suite);
         });

@@ -206,7 +206,7 @@ impl Results {
             let command = self.command.clone();
             return Err(Problem::NoFigureFile { path, command });
         }
-        let svg = figure.standalone().svg;
+        let svg = figure.standalone().svg();
         if has_content(&path, &svg) {
             return Ok((target(&self.plots, &name), None));
         }

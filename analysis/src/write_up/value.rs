@@ -98,11 +98,8 @@ pub(super) fn value(report: &Quotable, key: &str) -> Result<Content, Problem> {
     for fit in all.iter().filter(|fit| !lacks_column(fit)) {
         let name = fit.keyed.experiment.filter(|_| all.len() > 1);
         let origin = name.map_or_default(|name| format!("{FROM}{EXPERIMENT}{name}"));
-        for row in fit
-            .rows
-            .iter()
-            .filter_map(|row| fit.keyed.rows.shortest(*row))
-        {
+        let shortest = fit.keyed.rows.shortest();
+        for row in fit.rows.iter().filter_map(|row| shortest[*row].as_deref()) {
             keys.push(join_non_empty([table, row, parts.column].map(str::to_owned), "/") + &origin);
         }
     }

@@ -50,7 +50,7 @@ impl Comparison {
             if svg_path.exists() && !is_plot(&svg_path) {
                 return Err(AnalysisError::Foreign { path: svg_path });
             }
-            fs::write(&svg_path, &plot.svg).map_err(io_failure("write", &svg_path))?;
+            fs::write(&svg_path, plot.svg()).map_err(io_failure("write", &svg_path))?;
             let name = svg_path.file_stem().unwrap_or_default().to_string_lossy();
             figure = Some(Figure {
                 name: utf8_percent_encode(&name, ESCAPED).to_string(),

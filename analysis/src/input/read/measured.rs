@@ -40,7 +40,7 @@ pub(super) fn read(
     let Some(dir) = &directory.dir else {
         return BTreeMap::new();
     };
-    let packed = read_packed(dir, &directory.run_index_by_id, &mut directory.problems);
+    let mut packed_problems = Vec::new();
     let intervals = || {
         let mut reader = SecondsReader::new(directory, drawn, IntervalRow::FILE);
         let problems = stream::<IntervalRow>(dir, |line, row| reader.add_interval_row(line, &row));
@@ -55,11 +55,13 @@ pub(super) fn read(
         reader.finish(problems)
     };
     let decode = || -> Vec<RunHistograms> {
+        let packed = read_packed(dir, &directory.run_index_by_id, &mut packed_problems);
         let runs = directory.runs.par_iter().enumerate();
         runs.map(|(index, run)| RunHistograms::read(dir, run, packed.get(&index)))
             .collect()
     };
     let ((intervals, cluster), decoded) = rayon::join(|| rayon::join(intervals, cluster), decode);
+    directory.problems.extend(packed_problems);
     let mut completions = BTreeMap::new();
     for content in [intervals, cluster] {
         directory.problems.extend(content.problems);

@@ -169,7 +169,7 @@ fn section((entry, report): (&Entry, &OwnReport)) -> Section {
             table.name = qualified(&table.name, &report.id);
         }
         Block::Figure(figure) | Block::FileOnlyFigure(figure) => {
-            figure.rename(qualified(&figure.name, &report.id));
+            figure.name = qualified(&figure.name, &report.id);
         }
         Block::FigureLink { name, .. } => *name = qualified(name, &report.id),
         Block::Links(links) => {

@@ -126,8 +126,6 @@ pub(crate) struct Figure {
     pub(crate) notes: Text,
     /// The short description of the experiment. The caption has it, and so do the plot's own files.
     pub(crate) set_up: String,
-    /// The picture.
-    pub(crate) svg: String,
     pub(crate) drawing: Drawing,
     /// The command that draws the same values, if there is one. Only pages print it.
     pub(crate) command: String,
@@ -160,7 +158,6 @@ impl Figure {
             name: plot.name,
             title: plot.title,
             alt: plot.alt,
-            svg: plot.svg,
             drawing: plot.drawing,
             command: String::new(),
         }
@@ -188,15 +185,13 @@ impl Figure {
             title: self.title.clone(),
             alt: self.alt.clone(),
             caption: String::new(),
-            svg: self.svg.clone(),
             drawing: self.drawing.clone(),
         }
     }
 
-    /// Renames its files, and the elements that must be unique on a page.
-    pub(crate) fn rename(&mut self, name: String) {
-        self.svg = svg(&self.drawing, &name, &self.title, &self.alt);
-        self.name = name;
+    /// Returns the picture for a page, which has the caption.
+    pub(crate) fn svg(&self) -> String {
+        svg(&self.drawing, &self.name, &self.title, &self.alt)
     }
 
     /// Appends to the notes.

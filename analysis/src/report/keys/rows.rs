@@ -1,6 +1,6 @@
 //! Finds the rows of a table that a key fits.
 
-use std::collections::HashSet;
+use rustc_hash::FxHashMap;
 
 use crate::lists::distinct;
 use crate::report::document::{Cell, ColumnKind, Table};
@@ -21,8 +21,8 @@ pub(crate) struct RowKeys {
     pub(crate) keys: Vec<String>,
     /// Each key in ASCII: without its checksums, and as the table's CSV file has it.
     in_ascii: Vec<Vec<String>>,
-    /// The [`parts`] of all these.
-    parts: HashSet<String>,
+    /// The rows that have each of the [`parts`] of these, in ascending order.
+    rows_by_part: FxHashMap<String, Vec<usize>>,
     /// The rows of the main configurations, if the table is that of a built-in suite.
     main_rows: Option<Vec<usize>>,
 }
@@ -37,9 +37,14 @@ impl RowKeys {
         let both = keys.iter().zip(&stored_keys);
         let in_ascii = both.map(|(key, stored)| distinct([normalized(key), normalized(stored)]));
         let in_ascii: Vec<Vec<String>> = in_ascii.collect();
-        let parts = in_ascii.iter().flatten().flat_map(|key| parts(key));
+        let mut rows_by_part: FxHashMap<String, Vec<usize>> = FxHashMap::default();
+        for (row, spellings) in in_ascii.iter().enumerate() {
+            for part in distinct(spellings.iter().flat_map(|key| parts(key))) {
+                rows_by_part.entry(part.to_owned()).or_default().push(row);
+            }
+        }
         RowKeys {
-            parts: parts.map(str::to_owned).collect(),
+            rows_by_part,
             in_ascii,
             keys,
             main_rows: is_built_in_suite.then(|| table.preferred_rows.clone()),
@@ -47,19 +52,24 @@ impl RowKeys {
     }
 
     pub(super) fn has_part(&self, part: &str) -> bool {
-        self.parts.contains(part)
+        self.rows_by_part.contains_key(part)
     }
 
     /// Returns the indexes of the rows that fit `wanted` by the strictest rule that any row meets.
     pub(crate) fn find(&self, wanted: &str) -> Vec<usize> {
         let wanted = &normalized(wanted);
+        let candidates = self.with_all_parts(wanted);
+        let matching = |matches: fn(&str, &str) -> bool| -> Vec<usize> {
+            let fits = |at: &usize| self.in_ascii[*at].iter().any(|key| matches(key, wanted));
+            candidates.iter().copied().filter(fits).collect()
+        };
         // A cell may contain `/`, so one row's whole key can be the beginning of another's.
-        let mut found = self.matching(wanted, str::eq);
+        let mut found = matching(str::eq);
         if found.is_empty() {
-            found = self.matching(wanted, begins_with);
+            found = matching(begins_with);
         }
         if found.is_empty() {
-            found = self.matching(wanted, matches_with_extra_settings);
+            found = matching(matches_with_extra_settings);
         }
         let (Some(main_rows), Some(&first)) = (&self.main_rows, found.first()) else {
             return found;
@@ -76,20 +86,50 @@ impl RowKeys {
         found
     }
 
-    fn matching(&self, wanted: &str, matches: impl Fn(&str, &str) -> bool) -> Vec<usize> {
-        (0..self.keys.len())
-            .filter(|at| self.in_ascii[*at].iter().any(|key| matches(key, wanted)))
+    /// Returns the rows that have every part of a key. No rule lets it fit any other.
+    fn with_all_parts(&self, key: &str) -> Vec<usize> {
+        let rows_with = |part| self.rows_by_part.get(part).map_or(&[][..], Vec::as_slice);
+        let mut lists: Vec<&[usize]> = parts(key).map(rows_with).collect();
+        lists.sort_by_key(|rows| rows.len());
+        let mut common = lists[0].to_vec();
+        for rows in lists[1..]
+            .iter()
+            .filter(|rows| rows.len() < self.keys.len())
+        {
+            common.retain(|row| rows.binary_search(row).is_ok());
+        }
+        common
+    }
+
+    /// Keeps those of each row's `candidates` that fit only this row.
+    fn unique(&self, candidates: impl Fn(usize) -> Vec<String>) -> Vec<Vec<String>> {
+        // Many rows have the same candidates, and each is looked up only once.
+        let mut found: FxHashMap<String, Vec<usize>> = FxHashMap::default();
+        let unique = |row: usize| {
+            let mut keys = candidates(row);
+            keys.retain(|key| *found.entry(key.clone()).or_insert_with(|| self.find(key)) == [row]);
+            keys
+        };
+        (0..self.keys.len()).map(unique).collect()
+    }
+
+    /// Returns for each row the fewest cells that fit only it; `None` if another row has the same key.
+    pub(crate) fn shortest(&self) -> Vec<Option<String>> {
+        let unique = self.unique(|row| beginnings(&self.keys[row]).map(str::to_owned).collect());
+        unique
+            .into_iter()
+            .map(|keys| keys.into_iter().next())
             .collect()
     }
 
-    /// Returns the fewest cells that fit only this row; `None` if another row has the same key.
-    pub(crate) fn shortest(&self, index: usize) -> Option<&str> {
-        beginnings(&self.keys[index]).find(|beginning| self.find(beginning) == [index])
+    /// Returns for each row the keys in ASCII that fit only it.
+    pub(crate) fn spellings(&self) -> Vec<Vec<String>> {
+        self.unique(|row| self.possible_spellings(row))
     }
 
-    /// Returns keys in ASCII that fit only this row: the whole key and its beginnings, also with none or
-    /// only one of the settings that follow the first part of a cell.
-    pub(crate) fn spellings(&self, index: usize) -> Vec<String> {
+    /// Returns a row's whole key and its beginnings, also with none or only one of the settings that
+    /// follow the first part of a cell.
+    fn possible_spellings(&self, index: usize) -> Vec<String> {
         let mut wholes = self.in_ascii[index].clone();
         let cells: Vec<Vec<&str>> = (self.in_ascii[index][0].split('/'))
             .map(|cell| cell.split(", ").collect())
@@ -102,10 +142,7 @@ impl RowKeys {
             wholes.push(shortened.collect::<Vec<_>>().join("/"));
         }
         let candidates = distinct(wholes.iter().flat_map(|whole| beginnings(whole)));
-        let unique = candidates
-            .into_iter()
-            .filter(|key| self.find(key) == [index]);
-        unique.map(str::to_owned).collect()
+        candidates.into_iter().map(str::to_owned).collect()
     }
 }
 

@@ -10,7 +10,7 @@ use crate::input::suite::Coverage;
 use crate::input::system::{Subject, is_null_system};
 use crate::report::context::{Context, Design};
 use crate::report::document::Document;
-use crate::report::sections::compose::{compose, consistency_and_method};
+use crate::report::sections::compose::{Plots, compose, consistency_and_method};
 use crate::report::sections::results::sweep;
 use crate::report::sections::summary::Summary;
 
@@ -120,11 +120,11 @@ impl Part {
 
     /// Returns the report in which the first directory decides whether the results are a sweep.
     pub(crate) fn report(&self) -> PartReport<'_> {
-        self.report_in(Context::new(&self.all_systems), compose)
+        self.report_in(Context::new(&self.all_systems), with_plots)
     }
 
     pub(crate) fn experiment_report(&self) -> PartReport<'_> {
-        self.report_in(Context::of_experiment(&self.all_systems), compose)
+        self.report_in(Context::of_experiment(&self.all_systems), with_plots)
     }
 
     /// Returns a report without results, for a part that has several experiments.
@@ -155,6 +155,10 @@ impl Part {
         edit(self.shown.get_mut().expect("it was just made"));
         self
     }
+}
+
+fn with_plots(context: &Context<'_>, summary: &Summary) -> Document {
+    compose(context, summary, Plots::Drawn)
 }
 
 /// Whether the first directory compares the subject with other systems, as a user's own sweep.

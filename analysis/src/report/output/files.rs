@@ -106,7 +106,7 @@ fn files(document: &Document, markdown: &str) -> Vec<(String, Vec<u8>)> {
         let plot = figure.standalone();
         [
             (name("pdf"), plot.pdf()),
-            (name("svg"), plot.svg.into_bytes()),
+            (name("svg"), plot.svg().into_bytes()),
         ]
     });
     let tables = document.tables().into_par_iter().flat_map_iter(|table| {
@@ -201,7 +201,6 @@ mod tests {
             alt: plot.alt,
             caption: Text::default(),
             set_up: String::new(),
-            svg: plot.svg,
             notes: Text::default(),
             drawing: plot.drawing,
             command: String::new(),

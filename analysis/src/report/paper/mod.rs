@@ -48,7 +48,8 @@ use crate::report::document::Text;
 use crate::report::outline::names::Name;
 use crate::report::outline::{Entry, Outline, Part, PartReport};
 use crate::report::output::table::latex::escape::escape;
-use crate::report::output::values::{self, Values, ValuesFile};
+use crate::report::output::values::{self, Values};
+use crate::report::sections::compose::Plots;
 use crate::report::sections::finding::Form;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary;
@@ -121,10 +122,16 @@ pub fn write_paper(
     let union = experiments::union(&outline, &with_subsection, &data.subject);
     let reports = with_subsection.par_iter();
     let reports = reports.map(|entry| entry.part.experiment_report());
-    let ((questions, reports), (union, all_systems)) = rayon::join(
-        || rayon::join(|| questions.report(), || reports.collect::<Vec<_>>()),
-        || (union.as_ref().map(Part::overview), Context::new(data)),
-    );
+    let named_exam = answering.filter(|entry| entry.part.name.is_some());
+    let has_pieces = !with_subsection.is_empty() || named_exam.is_some();
+    let shown = || {
+        rayon::join(
+            || rayon::join(|| questions.report(), || reports.collect::<Vec<_>>()),
+            || (union.as_ref().map(Part::overview), Context::new(data)),
+        )
+    };
+    let (((questions, reports), (union, all_systems)), (own_reports, values)) =
+        rayon::join(shown, || quotable(&outline, &contexts, has_pieces));
     let presented = union.as_ref().or(reports.first()).unwrap_or(&questions);
     let comparisons = zip(&outline.entries, &contexts);
     let comparisons = comparisons.filter_map(|(entry, context)| {
@@ -146,18 +153,15 @@ pub fn write_paper(
         .into_par_iter()
         .map(|(entry, report)| Experiment::new(entry, report, &data.subject))
         .collect();
-    let named_exam = answering.filter(|entry| entry.part.name.is_some());
     let named_exam = named_exam.map(|entry| (entry, entry.part.experiment_report()));
     if let Some((entry, report)) = &named_exam {
         all.push(Experiment::new(entry, report, &data.subject));
     }
-
-    let own_reports = (&outline.entries, &contexts).into_par_iter();
-    let own_reports: Vec<OwnReport> = own_reports
-        .map(|(entry, context)| OwnReport::new(entry, context))
-        .collect();
-    let numbers = numbers(&all_systems, &outline, &contexts, &own_reports, &mut all);
-    let mut macros = numbers.text;
+    for (entry, values) in zip(&outline.entries, &values) {
+        if let Some(experiment) = all.iter_mut().find(|one| one.name.id == entry.name.id) {
+            experiment.list_macros(values);
+        }
+    }
     let (experiments, exam) = all.split_at(with_subsection.len());
     let exam = exam.first();
 
@@ -170,11 +174,19 @@ pub fn write_paper(
     wanted.extend(macros::hypotheses(&questions.context, experiments));
     wanted.extend(criterion.map(|_| microbench::SWITCH.to_owned()));
     let kept = keep_passages(&manuscript, &wanted, &mut sections, data, out)?;
+
+    let keyed: Vec<_> = own_reports.iter().map(OwnReport::keyed).collect();
+    let (numbers, mut files) = rayon::join(
+        || values::file(&all_systems, &values, &keyed),
+        || {
+            let mut files = texts_and_plots(&results, &sections, exam, experiments);
+            files.par_extend(all.par_iter().flat_map(|one| one.files(&all)));
+            files
+        },
+    );
+    let mut macros = numbers.text;
     macros += &macros::subject(results.main_system);
     macros += &macros::define_switches(&kept.switches);
-
-    let mut files = texts_and_plots(&results, &sections, exam, experiments);
-    files.par_extend(all.par_iter().flat_map(|one| one.files(&all)));
     files.push(list_of_subsections(&outline, exam, experiments));
     key_comments::append(&mut files, &own_reports);
     let former = manuscript.former_experiments(&names);
@@ -291,30 +303,26 @@ fn assign_labels(sections: &mut [PaperSection], experiments: &[Experiment<'_>]) 
     ambiguous
 }
 
-/// Returns the macros for the numbers of all systems. There is a context for each entry.
-fn numbers(
-    whole: &Context<'_>,
+/// Returns the tables and the values that an author can quote. There is a context for each entry.
+/// `has_pieces` says whether any experiment has files of its own.
+fn quotable<'a>(
     outline: &Outline,
-    contexts: &[Context<'_>],
-    own_reports: &[OwnReport],
-    experiments: &mut [Experiment<'_>],
-) -> ValuesFile {
-    let has_prefixes = outline.entries.len() > 1 || !experiments.is_empty();
-    let values = (&outline.entries, contexts).into_par_iter();
-    let values = values.map(|(entry, context)| {
+    contexts: &[Context<'a>],
+    has_pieces: bool,
+) -> (Vec<OwnReport>, Vec<Values<'a>>) {
+    let has_prefixes = outline.entries.len() > 1 || has_pieces;
+    let quotable = |(entry, context): (&Entry, &Context<'a>)| {
         let has_prefix = has_prefixes && entry.part.is_experiment();
         let prefix = has_prefix.then(|| entry.name.macro_prefix());
-        Values::new(context, prefix, &entry.findings(context))
-    });
-    let all: Vec<Values<'_>> = values.collect();
-    for (entry, values) in zip(&outline.entries, &all) {
-        let mut experiments = experiments.iter_mut();
-        if let Some(experiment) = experiments.find(|one| one.name.id == entry.name.id) {
-            experiment.list_macros(values);
-        }
-    }
-    let keyed: Vec<_> = own_reports.iter().map(OwnReport::keyed).collect();
-    values::file(whole, &all, &keyed)
+        rayon::join(
+            || OwnReport::new(entry, context, Plots::Omitted),
+            || Values::new(context, prefix, &entry.findings(context)),
+        )
+    };
+    (&outline.entries, contexts)
+        .into_par_iter()
+        .map(quotable)
+        .unzip()
 }
 
 /// Inputs the subsections in the user's order. A document with the answers of the `exam` skips its subsection.

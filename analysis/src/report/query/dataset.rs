@@ -415,8 +415,11 @@ impl Dimension {
 
 /// Splits rows into the parts that agree in all `dimensions`, sorted by these. No part is empty.
 pub(super) fn partition(rows: &[Row], dimensions: &[&Dimension]) -> Vec<Vec<Row>> {
-    let Some((first, rest)) = dimensions.split_first() else {
-        return grouped_by(rows.iter().copied(), |_| ());
+    if rows.is_empty() {
+        return Vec::new();
+    }
+    let ([first, rest @ ..], [_, _, ..]) = (dimensions, rows) else {
+        return vec![rows.to_vec()];
     };
     let mut parts = grouped_by(rows.iter().copied(), |row| {
         first.levels[*row].as_ref().map(|level| &level.spelled)

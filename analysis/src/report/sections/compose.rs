@@ -109,12 +109,28 @@ const NULL_SYSTEM: &str = "is Telegraft's HTTP server without consensus or a log
      of the same size. Its throughput is the *ceiling*: the upper bound that the transport and the load generator set on this \
      machine, for the same clients and workload.";
 
+/// Whether a report has the plots of its topics. A caller that reads only its tables needs none.
+#[derive(Clone, Copy)]
+pub(crate) enum Plots {
+    Drawn,
+    Omitted,
+}
+
+impl Plots {
+    pub(super) fn draw<T: Default>(self, draw: impl FnOnce() -> T) -> T {
+        match self {
+            Plots::Drawn => draw(),
+            Plots::Omitted => T::default(),
+        }
+    }
+}
+
 /// Composes the whole report: the summary, a section for each question, and how all was measured.
-pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
+pub(crate) fn compose(context: &Context<'_>, summary: &Summary, plots: Plots) -> Document {
     let data = context.data;
     let others = [consistency_section, method_section, threats_section];
     let (mut questions, [consistency, method, threats]) = rayon::join(
-        || topics::sections(context),
+        || topics::sections(context, plots),
         || others.map(|section| section(context)),
     );
     questions.insert(0, consistency);

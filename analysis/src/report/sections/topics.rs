@@ -4,6 +4,7 @@ use rayon::prelude::*;
 use telegraft_formats::settings::Setting;
 
 use super::answers::{Answer, Question};
+use super::compose::Plots;
 use super::results::versions::Versions;
 use super::results::{
     actors, capacity, delivery, efficiency, elections, failover, faults, find_max, floor, growth,
@@ -29,7 +30,7 @@ struct Topic {
     /// ranking and comparisons.
     answers: fn(&Context<'_>, &Context<'_>) -> Vec<Ranked>,
     /// Adds the rest of the section.
-    content: fn(&Context<'_>, &mut Section),
+    content: fn(&Context<'_>, Plots, &mut Section),
 }
 
 /// An answer with its rank in the summary.
@@ -72,12 +73,12 @@ const TOPICS: [Topic; 11] = [
         title: "How fast is the cluster?",
         metrics: THROUGHPUT,
         answers: |context, _| speed_answers(context),
-        content: |context, section| {
-            section.figures(capacity::figures(context));
+        content: |context, plots, section| {
+            section.figures(plots.draw(|| capacity::figures(context)));
             section.table(capacity::table(context));
-            section.figures(find_max::figures(context));
-            section.figures(sweep_figures::workloads(context));
-            section.figures(over_time::timelines_without_faults(context));
+            section.figures(plots.draw(|| find_max::figures(context)));
+            section.figures(plots.draw(|| sweep_figures::workloads(context)));
+            section.figures(plots.draw(|| over_time::timelines_without_faults(context)));
             section.table(transports::table(context));
             section.table(speed::throughput(context));
             section.table(efficiency::table(context));
@@ -92,9 +93,9 @@ const TOPICS: [Topic; 11] = [
             let rank = subject_if(delivery::is_the_subject(context));
             ranked(rank, Question::Latency, latency::answer(context))
         },
-        content: |context, section| {
+        content: |context, plots, section| {
             section.table(delivery::table(context));
-            figures::add_to_latency(context, section);
+            plots.draw(|| figures::add_to_latency(context, section));
             section.table(latency::response(context));
             section.appendix(latency::intervals(context));
             section.table(latency::open(context));
@@ -116,8 +117,10 @@ const TOPICS: [Topic; 11] = [
             }
             ranked(rank, Question::Replicas, replicas::answer(context))
         },
-        content: |context, section| {
-            section.figures(plots(context, |varied| varied.setting == Setting::Replicas));
+        content: |context, plots, section| {
+            section.figures(
+                plots.draw(|| sweep_plots(context, |varied| varied.setting == Setting::Replicas)),
+            );
             section.table(replica_costs::table(context));
             section.table(replicas::table(context));
         },
@@ -127,13 +130,15 @@ const TOPICS: [Topic; 11] = [
         title: "What do the workload and the settings change?",
         metrics: LOAD,
         answers: settings_answers,
-        content: |context, section| {
-            section.figures(plots(context, |varied| {
-                varied.is_swept && varied.is_general_setting()
+        content: |context, plots, section| {
+            section.figures(plots.draw(|| {
+                sweep_plots(context, |varied| {
+                    varied.is_swept && varied.is_general_setting()
+                })
             }));
-            section.figures(floor::figures(context));
+            section.figures(plots.draw(|| floor::figures(context)));
             if !context.swept().any(|varied| varied.setting == Setting::Rtt) {
-                section.figures(floor::round_trip_figure(context));
+                section.figures(plots.draw(|| floor::round_trip_figure(context)));
             }
             if let Some(grid) = sweep::grid::table(context) {
                 section.blocks.push(Block::FileOnlyTable(grid));
@@ -162,7 +167,7 @@ const TOPICS: [Topic; 11] = [
             };
             ranked(rank, Question::Conditions, texts)
         },
-        content: |context, section| {
+        content: |context, _, section| {
             section.warnings(places::warnings(context));
             section.table(places::table(context));
             if !places::has_sites(context) {
@@ -187,10 +192,10 @@ const TOPICS: [Topic; 11] = [
             let text = failover::comparison(all_systems).or_else(|| failover::answer(context));
             ranked(rank, Question::Failover, text)
         },
-        content: |context, section| {
+        content: |context, plots, section| {
             section.list(failover::findings(context));
-            section.figures(sweep_figures::outages(context));
-            section.figures(over_time::timelines_with_faults(context));
+            section.figures(plots.draw(|| sweep_figures::outages(context)));
+            section.figures(plots.draw(|| over_time::timelines_with_faults(context)));
             section.table(faults::faults_table(context));
             section.table(faults::phases_table(context));
             section.table(failover::table(context));
@@ -205,10 +210,10 @@ const TOPICS: [Topic; 11] = [
             let rank = subject_if(elections::is_the_subject(context));
             ranked(rank, Question::Failover, elections::answer(context))
         },
-        content: |context, section| {
+        content: |context, plots, section| {
             let contrast = elections::contrast_with_failover(context.subject_only());
             section.list(contrast.map(Text::plain).into_iter().collect());
-            section.figures(elections::figure(context));
+            section.figures(plots.draw(|| elections::figure(context)));
             section.table(elections::table(context));
         },
     },
@@ -218,9 +223,9 @@ const TOPICS: [Topic; 11] = [
         metrics: &[Metric::AchievedPerS, Metric::P99],
         // The experiment varies the settings of the actor.
         answers: |context, _| ranked(Rank::Normal, Question::Sweep, actors::answer(context)),
-        content: |context, section| {
+        content: |context, plots, section| {
             section.list(actors::findings(context));
-            section.figures(actors::figure(context));
+            section.figures(plots.draw(|| actors::figure(context)));
             section.table(actors::table(context));
         },
     },
@@ -229,7 +234,7 @@ const TOPICS: [Topic; 11] = [
         title: "What does maintenance cost?",
         metrics: &[Metric::JoinTime],
         answers: |context, _| ranked(Rank::Normal, Question::Latency, growth::answer(context)),
-        content: |context, section| {
+        content: |context, _, section| {
             section.list(growth::findings(context));
             section.table(growth::durations::table(context));
             section.table(growth::table(context));
@@ -258,9 +263,11 @@ const TOPICS: [Topic; 11] = [
             }
             ranked(rank, Question::Systems, systems::answer(all_systems))
         },
-        content: |context, section| {
+        content: |context, plots, section| {
             let compared = context.comparison.as_deref().unwrap_or(context);
-            section.figures(plots(compared, |varied| varied.setting == Setting::System));
+            section.figures(
+                plots.draw(|| sweep_plots(compared, |varied| varied.setting == Setting::System)),
+            );
             section.table(systems::table(compared));
             if let Some(versions) = Versions::find(context) {
                 section.table(versions.table());
@@ -272,7 +279,7 @@ const TOPICS: [Topic; 11] = [
         title: "How does it compare with the original?",
         metrics: &[],
         answers: |_, _| Vec::new(),
-        content: |context, section| section.table(original::table(context)),
+        content: |context, _, section| section.table(original::table(context)),
     },
 ];
 
@@ -380,14 +387,14 @@ pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
 }
 
 /// Returns a section for each topic. It begins with the topic's answers.
-pub(super) fn sections(context: &Context<'_>) -> Vec<Section> {
+pub(super) fn sections(context: &Context<'_>, plots: Plots) -> Vec<Section> {
     let topics = TOPICS.par_iter().zip(answers_by_topic(context));
     topics
-        .map(|(topic, answers)| section(context, topic, answers))
+        .map(|(topic, answers)| section(context, plots, topic, answers))
         .collect()
 }
 
-fn section(context: &Context<'_>, topic: &Topic, answers: Vec<Ranked>) -> Section {
+fn section(context: &Context<'_>, plots: Plots, topic: &Topic, answers: Vec<Ranked>) -> Section {
     let mut section = Section::question(topic.anchor, topic.title);
     let texts = answers.into_iter().map(|answer| answer.text);
     section
@@ -400,7 +407,7 @@ fn section(context: &Context<'_>, topic: &Topic, answers: Vec<Ranked>) -> Sectio
             "There is no separate finding for {name}. The results of all systems follow."
         )));
     }
-    (topic.content)(context, &mut section);
+    (topic.content)(context, plots, &mut section);
     let has_table = |block: &Block| matches!(block, Block::Table(table) if !table.is_blank());
     let has_answer = |block: &Block| matches!(block, Block::Answer(_));
     if section.blocks.iter().any(has_table)
@@ -507,7 +514,7 @@ fn setting_rank(context: &Context<'_>, setting: Setting) -> Rank {
 }
 
 /// Plots the varied settings that are wanted.
-fn plots(context: &Context<'_>, is_wanted: fn(&Varied) -> bool) -> Vec<Figure> {
+fn sweep_plots(context: &Context<'_>, is_wanted: fn(&Varied) -> bool) -> Vec<Figure> {
     let varied = context.varied.iter();
     varied
         .filter(|varied| is_wanted(varied))

@@ -64,12 +64,12 @@ mod tests {
     use crate::plots::Colour::{Hue, Null};
     use crate::report::context::Context;
     use crate::report::document::Document;
-    use crate::report::sections::compose::compose;
+    use crate::report::sections::compose::{Plots, compose};
     use crate::report::sections::summary::Summary;
 
     fn document(data: &Data) -> Document {
         let context = Context::new(data);
-        compose(&context, &Summary::new(&context))
+        compose(&context, &Summary::new(&context), Plots::Drawn)
     }
 
     /// Returns the class of the legend's symbol before `label`, or before its p50 line.
@@ -95,22 +95,23 @@ mod tests {
             ("percentiles", &["null"]),
             ("timeline", &["send", "read"]),
         ] {
-            let mut classes: BTreeMap<&str, &str> = BTreeMap::new();
+            let mut classes: BTreeMap<&str, String> = BTreeMap::new();
             let mut found = 0;
             let figures = document.figures().into_iter();
             for figure in figures.filter(|figure| figure.name.contains(kind)) {
+                let svg = figure.svg();
                 for label in labels {
-                    let Some(class) = class(&figure.svg, label) else {
+                    let Some(class) = class(&svg, label) else {
                         continue;
                     };
                     found += 1;
-                    let known = *classes.entry(label).or_insert(class);
+                    let known = classes.entry(label).or_insert_with(|| class.to_owned());
                     assert_eq!(known, class, "{label} in {}", figure.name);
                 }
             }
             assert_eq!(classes.len(), labels.len(), "{kind}: {classes:?}");
             assert!(found > labels.len(), "{kind}: only one plot has {labels:?}");
-            let mut different: Vec<&str> = classes.into_values().collect();
+            let mut different: Vec<String> = classes.into_values().collect();
             different.sort_unstable();
             different.dedup();
             assert_eq!(different.len(), labels.len(), "{kind}: {different:?}");
@@ -133,7 +134,8 @@ mod tests {
             .find(|figure| figure.name == "percentiles-write-heavy")
             .expect("it is drawn");
         let labels = ["telegraft ×1", "telegraft ×3", "telegraft ×3, fifo", "null"];
-        let classes = labels.map(|label| class(&figure.svg, label).expect("it is in the legend"));
+        let svg = figure.svg();
+        let classes = labels.map(|label| class(&svg, label).expect("it is in the legend"));
         assert_eq!(super::distinct(classes), classes);
     }
 }

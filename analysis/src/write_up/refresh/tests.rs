@@ -38,7 +38,6 @@ fn document() -> Document {
         title: "Nines".to_owned(),
         alt: "A [curve]".to_owned(),
         caption: Text::parse("Up."),
-        svg: String::new(),
         notes: Text::default(),
         drawing: Default::default(),
         command: String::new(),

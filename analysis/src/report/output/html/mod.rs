@@ -266,7 +266,8 @@ fn sandboxed_picture(picture: &Picture) -> String {
 
 /// Embeds a plot, which has its own role, title and description.
 fn plot(figure: &Figure) -> String {
-    let svg = figure.svg.trim_end();
+    let svg = figure.svg();
+    let svg = svg.trim_end();
     let title = escaped_line(&figure.title);
     let caption = if figure.caption.is_empty() {
         format!("<strong>{title}</strong>")

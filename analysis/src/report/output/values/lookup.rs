@@ -106,12 +106,9 @@ fn table(keyed: &KeyedTable<'_>, mut needs_name: impl FnMut(&String) -> bool) ->
         "\n\\TelegraftTable{{{experiment}}}{{{name}}}{{{}}}\n",
         braced(column_keys)
     );
-    for row in 0..keyed.table.rows.len() {
-        let (with_name, without_name): (Vec<String>, Vec<String>) = keyed
-            .rows
-            .spellings(row)
-            .into_iter()
-            .partition(&mut needs_name);
+    for (row, spellings) in keyed.rows.spellings().into_iter().enumerate() {
+        let (with_name, without_name): (Vec<String>, Vec<String>) =
+            spellings.into_iter().partition(&mut needs_name);
         name_bytes += stored_bytes("row", "", &without_name)
             + stored_bytes("row", experiment, &without_name)
             + stored_bytes("row", experiment, &with_name);
@@ -142,7 +139,7 @@ fn latex(quote: Quote) -> String {
 fn braced(items: impl IntoIterator<Item = String>) -> String {
     items
         .into_iter()
-        .flat_map(|item| ["{".to_owned(), item, "}".to_owned()])
+        .map(|item| format!("{{{item}}}"))
         .collect()
 }
 
@@ -151,11 +148,14 @@ fn typed(key: &str) -> Option<String> {
     let is_changed = key.contains(|c: char| c == '\\' || c.is_control())
         || key.contains("^^")
         || key.contains("  ");
-    let escaped = key.chars().map(|c| match c {
-        '%' | '#' | '{' | '}' => format!("\\{c}"),
-        _ => c.to_string(),
-    });
-    (!is_changed).then(|| escaped.collect())
+    let mut escaped = String::with_capacity(key.len());
+    for c in key.chars() {
+        if matches!(c, '%' | '#' | '{' | '}') {
+            escaped.push('\\');
+        }
+        escaped.push(c);
+    }
+    (!is_changed).then_some(escaped)
 }
 
 /// TeX takes the last `/` of a key for the beginning of its column, and replaces signs such as `×`.
@@ -163,15 +163,18 @@ fn typed_column(column: &KeyedColumn) -> Option<String> {
     typed(&column.key).filter(|key| !key.contains('/') && *key == keys::normalized(key))
 }
 
-fn typed_row(keyed: &KeyedTable<'_>, row: usize) -> Option<String> {
-    typed(&keys::normalized(keyed.rows.shortest(row)?))
+fn typed_rows(keyed: &KeyedTable<'_>) -> impl Iterator<Item = Option<String>> {
+    let shortest = keyed.rows.shortest().into_iter();
+    shortest.map(|key| typed(&keys::normalized(&key?)))
 }
 
 /// Returns the names of the rows and columns that an author cannot quote.
 pub(super) fn without_keys(keyed: &KeyedTable<'_>) -> Vec<String> {
-    let rows = (0..keyed.table.rows.len()).filter(|row| typed_row(keyed, *row).is_none());
+    let rows = typed_rows(keyed).zip(&keyed.rows.keys);
     let columns = (keyed.columns.iter()).filter(|column| typed_column(column).is_none());
-    let rows = rows.map(|row| one_line(&keyed.rows.keys[row]));
+    let rows = rows
+        .filter(|(typed, _)| typed.is_none())
+        .map(|(_, key)| one_line(key));
     rows.chain(columns.map(|column| column.key.clone()))
         .collect()
 }
@@ -191,7 +194,7 @@ pub(crate) fn key_comments(experiment: &str, table: &Table, is_built_in_suite: b
 /// Returns LaTeX comments with the rows and columns of a table. `beginning` ends with a key's TABLE.
 pub(super) fn list_keys(beginning: &str, keyed: &KeyedTable<'_>) -> String {
     let columns: Vec<String> = keyed.columns.iter().filter_map(typed_column).collect();
-    let mut rows = distinct((0..keyed.table.rows.len()).filter_map(|row| typed_row(keyed, row)));
+    let mut rows = distinct(typed_rows(keyed).flatten());
     rows.retain(|row| !row.is_empty());
     let row = text_if(!rows.is_empty(), "/ROW");
     let rows: String = rows.iter().map(|row| format!("% ROW: {row}\n")).collect();

@@ -22,7 +22,6 @@ mod scope;
 mod spelling;
 mod string_pool;
 
-use std::collections::HashSet;
 use std::fmt::Write as _;
 
 use lookup::Lookup;
@@ -30,6 +29,7 @@ pub(crate) use lookup::{KeyedReport, key_comments};
 use names::Varying;
 pub(crate) use own_table::own_table_file;
 use quantities::Block;
+use rustc_hash::FxHashSet;
 use scope::{Scope, ValueId};
 pub(crate) use spelling::camel_case;
 use string_pool::Line;
@@ -112,6 +112,23 @@ pub(crate) fn file(
     experiments: &[Values<'_>],
     reports: &[KeyedReport<'_>],
 ) -> ValuesFile {
+    let (mut lines, lookup) = rayon::join(
+        || macros(whole, experiments),
+        || Lookup::of_reports(reports),
+    );
+    if lines.is_empty() {
+        return ValuesFile::default();
+    }
+    let notes = string_pool::fit(&mut lines, lookup.name_bytes);
+    let mut text = PREAMBLE.to_owned();
+    text.extend(notes.iter().map(|note| heading(note).text));
+    text.extend(lines.into_iter().map(|line| line.text));
+    text += &lookup.text;
+    ValuesFile { text, notes }
+}
+
+/// Returns the definitions of the macros, and then those that give errors.
+fn macros(whole: &Context<'_>, experiments: &[Values<'_>]) -> Vec<Line> {
     let mut writer = Writer::default();
     // For each block of all experiments, the prefixed macro of each of its values.
     let mut prefixed: Vec<Vec<Option<String>>> = Vec::new();
@@ -143,16 +160,7 @@ pub(crate) fn file(
         lines.push(heading(ERRORS_HEADING));
         lines.extend(writer.errors);
     }
-    if lines.is_empty() {
-        return ValuesFile::default();
-    }
-    let lookup = Lookup::of_reports(reports);
-    let notes = string_pool::fit(&mut lines, lookup.name_bytes);
-    let mut text = PREAMBLE.to_owned();
-    text.extend(notes.iter().map(|note| heading(note).text));
-    text.extend(lines.into_iter().map(|line| line.text));
-    text += &lookup.text;
-    ValuesFile { text, notes }
+    lines
 }
 
 #[derive(Default)]
@@ -160,7 +168,7 @@ struct Writer {
     definitions: Vec<Line>,
     errors: Vec<Line>,
     /// TeX allows only one definition of each.
-    names: HashSet<String>,
+    names: FxHashSet<String>,
 }
 
 impl Writer {

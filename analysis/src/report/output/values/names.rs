@@ -1,8 +1,9 @@
 //! The names of a configuration in macros. Each has the cluster, the workload and some settings, and
 //! fits every configuration that agrees in these.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 
+use rustc_hash::FxHashSet;
 use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
@@ -153,7 +154,7 @@ pub(super) struct Configuration<'a> {
     pub(super) names: Vec<Name>,
     /// The position of its first directory on the command line.
     pub(super) directory: usize,
-    properties: HashSet<Property>,
+    properties: FxHashSet<Property>,
     row: Option<&'a RunLine>,
     /// The setting along which a curve runs.
     along: Option<Setting>,
@@ -177,7 +178,7 @@ impl Naming<'_> {
         let context = self.context;
         let row = group.config();
         let sources = group.runs.iter().map(|run| run.source);
-        let directories: HashSet<&String> =
+        let directories: FxHashSet<&String> =
             sources.map(|at| &context.data.sources[at].name).collect();
         let precedence = Precedence::of_group(context, group);
 
@@ -201,7 +202,7 @@ impl Naming<'_> {
         let first_directory = directories.iter().min();
         names.extend(first_directory.map(|directory| full_name.in_directory(directory)));
 
-        let mut properties: HashSet<Property> =
+        let mut properties: FxHashSet<Property> =
             Aspect::all().map(|aspect| property(aspect, row)).collect();
         properties.extend(directories.into_iter().cloned().map(Property::Directory));
         Configuration {

@@ -1,10 +1,12 @@
 //! Finds the values that each macro fits.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::cmp::Reverse;
+
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::names::{Name, Varying};
 use super::quantities::{Block, Value};
-use crate::lists::distinct;
+use crate::lists::{distinct, grouped_by};
 use crate::report::wording::precedence::Precedence;
 
 /// The index of a block, and that of one of its values.
@@ -15,7 +17,7 @@ pub(super) struct Scope<'s> {
     pub(super) blocks: Vec<&'s Block<'s>>,
     /// Those of each block.
     names: Vec<Vec<Name>>,
-    fits: HashMap<String, Vec<ValueId>>,
+    fits: FxHashMap<String, Vec<ValueId>>,
 }
 
 impl<'s> Scope<'s> {
@@ -30,60 +32,69 @@ impl<'s> Scope<'s> {
         let mut scope = Scope {
             names: names.collect(),
             blocks,
-            fits: HashMap::new(),
+            fits: FxHashMap::default(),
         };
         scope.fits = scope.find_fits();
         scope
     }
 
-    fn find_fits(&self) -> HashMap<String, Vec<ValueId>> {
-        let kind = |id: ValueId| {
-            let stem = &self.blocks[id.0].configuration.stem;
-            (stem, &self.value(id).ending)
-        };
-        let mut same_kind: HashMap<_, Vec<ValueId>> = HashMap::new();
-        for id in self.ids() {
-            same_kind.entry(kind(id)).or_default().push(id);
-        }
-        let mut claims: HashMap<String, BTreeSet<(Precedence, ValueId)>> = HashMap::new();
-        // Many experiments have equal names, and each is looked up only once.
-        let mut looked_up = HashSet::new();
+    fn find_fits(&self) -> FxHashMap<String, Vec<ValueId>> {
+        let mut claims: FxHashMap<String, Vec<(Precedence, ValueId)>> = FxHashMap::default();
         for id in self.ids() {
             for name in &self.names[id.0] {
                 let claims = claims.entry(self.spell(id, name)).or_default();
-                claims.insert((name.precedence, id));
-                if looked_up.insert((kind(id), &name.words, &name.properties)) {
-                    let others = same_kind[&kind(id)].iter();
-                    let fitting =
-                        others.filter(|other| self.blocks[other.0].configuration.fits(name));
-                    claims.extend(fitting.map(|other| (Precedence::None, *other)));
+                claims.push((name.precedence, id));
+            }
+        }
+        let stem = |block: usize| &self.blocks[block].configuration.stem;
+        for same_stem in grouped_by(0..self.blocks.len(), |block| stem(*block)) {
+            // Many configurations have equal names, and each is looked up only once.
+            let names_of = |&block: &usize| self.names[block].iter().map(move |name| (name, block));
+            let names = same_stem.iter().flat_map(names_of);
+            for same_name in grouped_by(names, |&(name, _)| (&name.words, &name.properties)) {
+                let (name, _) = same_name[0];
+                let values = same_name
+                    .iter()
+                    .flat_map(|(_, block)| &self.blocks[*block].values);
+                let endings: FxHashSet<&String> = values.map(|value| &value.ending).collect();
+                let fitting = (same_stem.iter())
+                    .filter(|block| self.blocks[**block].configuration.fits(name));
+                for id in fitting.flat_map(|block| self.ids_of(*block)) {
+                    if endings.contains(&self.value(id).ending) {
+                        let claims = claims.entry(self.spell(id, name)).or_default();
+                        claims.push((Precedence::None, id));
+                    }
                 }
             }
         }
         let names = claims.into_iter();
         names
-            .map(|(name, claims)| (name, self.unbeaten(&claims)))
+            .map(|(name, claims)| (name, self.unbeaten(claims)))
             .collect()
     }
 
     /// Returns the values whose claim on a macro no other claim of their directory beats.
-    fn unbeaten(&self, claims: &BTreeSet<(Precedence, ValueId)>) -> Vec<ValueId> {
+    fn unbeaten(&self, mut claims: Vec<(Precedence, ValueId)>) -> Vec<ValueId> {
         let directory = |id: ValueId| self.blocks[id.0].configuration.directory;
-        // The claims are sorted, so the highest of each directory is inserted last.
-        let highest: HashMap<usize, Precedence> = claims
-            .iter()
-            .map(|&(precedence, id)| (directory(id), precedence))
-            .collect();
-        let unbeaten = claims
-            .iter()
-            .filter(|(precedence, id)| *precedence == highest[&directory(*id)]);
-        let ids: BTreeSet<ValueId> = unbeaten.map(|(_, id)| *id).collect();
-        ids.into_iter().collect()
+        claims.sort_by_key(|&(precedence, id)| (directory(id), Reverse(precedence)));
+        let mut ids = Vec::new();
+        for claims in claims.chunk_by(|one, next| directory(one.1) == directory(next.1)) {
+            let highest = claims
+                .iter()
+                .take_while(|(precedence, _)| *precedence == claims[0].0);
+            ids.extend(highest.map(|(_, id)| *id));
+        }
+        ids.sort_unstable();
+        ids.dedup();
+        ids
     }
 
     pub(super) fn ids(&self) -> impl Iterator<Item = ValueId> {
-        let blocks = self.blocks.iter().enumerate();
-        blocks.flat_map(|(at, block)| (0..block.values.len()).map(move |nth| (at, nth)))
+        (0..self.blocks.len()).flat_map(|block| self.ids_of(block))
+    }
+
+    fn ids_of(&self, block: usize) -> impl Iterator<Item = ValueId> {
+        (0..self.blocks[block].values.len()).map(move |nth| (block, nth))
     }
 
     pub(super) fn value(&self, (block, nth): ValueId) -> &'s Value {
@@ -102,10 +113,10 @@ impl<'s> Scope<'s> {
 
     /// Returns the shortest macro that fits only this value.
     pub(super) fn best_macro(&self, id: ValueId) -> Option<String> {
-        let names = self.blocks[id.0].configuration.names.iter();
-        let unique = names.filter(|name| self.fits(&self.spell(id, name)) == [id]);
-        let best = unique.min_by_key(|name| (name.is_last_resort, name.words.len()))?;
-        Some(self.spell(id, best))
+        let mut names: Vec<&Name> = self.blocks[id.0].configuration.names.iter().collect();
+        names.sort_by_key(|name| (name.is_last_resort, name.words.len()));
+        let mut macros = names.into_iter().map(|name| self.spell(id, name));
+        macros.find(|name| self.fits(name) == [id])
     }
 
     /// Returns the macros of a block's values, without those of last resort. Those that begin alike

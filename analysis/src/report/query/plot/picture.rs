@@ -159,7 +159,7 @@ impl<'a> Picture<'a> {
         let png_scale = self.layout.size.map_or(PNG_SCALE, |size| size.png_scale);
         Ok(Output {
             bytes: match self.layout.format {
-                PlotFormat::Svg => plot.svg.into_bytes(),
+                PlotFormat::Svg => plot.svg().into_bytes(),
                 PlotFormat::Pdf => plot.pdf(),
                 PlotFormat::Png => plot.drawing.png(png_scale),
                 PlotFormat::Json => {

@@ -1,22 +1,11 @@
 //! Sample documents for tests of the HTML page.
 
 use crate::number::Number;
+use crate::plots::sweep;
 use crate::report::document::{Block, Cell, Column, Document, Figure, Flag, Section, Table, Text};
 
 /// Text from a file that tries to inject markup.
 pub(super) const HOSTILE: &str = "<script>alert(1)</script>\"'&`</title></style><!-- \u{202e}\u{0}";
-
-/// A picture like the plots: it has its own description, and its text uses the page's colours.
-const SVG: &str = r##"<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 720 300" width="720" height="300" role="img" aria-labelledby="plot-NAME-title plot-NAME-desc" class="telegraft-plot">
-<title id="plot-NAME-title">Sends per second</title>
-<desc id="plot-NAME-desc">Falls from 610 with one replica to 400 with five.</desc>
-<defs><clipPath id="plot-NAME-clip"><rect x="60" y="10" width="650" height="250"/></clipPath></defs>
-<style>.telegraft-plot .f-ink{fill:var(--plot-ink,#1a1a1a)}.telegraft-plot .l-axis{stroke:var(--plot-axis,#545454)}</style>
-<path class="l-axis" d="M60 10V260H710" fill="none" stroke="#545454"/>
-<polyline clip-path="url(#plot-NAME-clip)" points="120,40 380,90 640,180" fill="none" stroke="#0072b2" stroke-width="2"/>
-<g class="f-ink" font-family="sans-serif" font-size="18" text-anchor="middle"><text x="120" y="282">1</text><text x="380" y="282">3</text><text x="640" y="282">5 replicas</text><text x="30" y="45">600</text><text x="30" y="185">400</text></g>
-</svg>
-"##;
 
 fn figure(name: &str) -> Block {
     Block::Figure(Figure {
@@ -24,10 +13,9 @@ fn figure(name: &str) -> Block {
         title: "Throughput by number of replicas".to_owned(),
         alt: "Falls from 610 with one replica to 400 with five.".to_owned(),
         caption: Text::parse("Sends per second, `write-heavy`, three trials each; medians."),
-        svg: SVG.replace("NAME", name),
         notes: Text::default(),
         set_up: String::new(),
-        drawing: Default::default(),
+        drawing: sweep::draw(&sweep::Sweep::default()).drawing,
         command: String::new(),
     })
 }
@@ -326,7 +314,6 @@ pub(super) fn small() -> Document {
         title: "Latency by percentile".to_owned(),
         alt: "One line that rises from 0.4 to 1,234 ms.".to_owned(),
         caption: Text::parse("All trials."),
-        svg: "<svg viewBox=\"0 0 8 4\"><path d=\"M0 4L8 0\"/></svg>\n".to_owned(),
         notes: Text::default(),
         set_up: String::new(),
         drawing: Default::default(),

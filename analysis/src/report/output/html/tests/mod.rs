@@ -76,6 +76,11 @@ fn attribute_values<'a>(tags: &'a [Tag], key: &'a str) -> impl Iterator<Item = &
         .map(|(_, value)| value.as_str())
 }
 
+/// Empties the document's only plot. The tests of `plots` check its SVG.
+fn with_empty_plot(page: &str, document: &Document) -> String {
+    page.replace(document.figures()[0].svg().trim_end(), "<svg/>")
+}
+
 /// If `TELEGRAFT_HTML_GALLERY` is set, the page is also written there, for `scripts/check-html`.
 #[test]
 fn pages_are_well_formed() {
@@ -164,7 +169,6 @@ fn text_from_files_is_escaped() {
         title: HOSTILE.to_owned(),
         alt: HOSTILE.to_owned(),
         caption: Text::plain(HOSTILE),
-        svg: "<svg></svg>".to_owned(),
         notes: Text::default(),
         drawing: Default::default(),
         command: String::new(),
@@ -180,7 +184,7 @@ fn text_from_files_is_escaped() {
         lead: Vec::new(),
         sections: vec![section],
     };
-    let page = html(&document);
+    let page = with_empty_plot(&html(&document), &document);
     let tags = tags(&page);
     assert_eq!(tags.iter().filter(|tag| tag.name == "script").count(), 1);
     assert!(tags.iter().all(|tag| tag.name != "b"));
@@ -207,7 +211,7 @@ fn a_command_is_folded_and_stays_text() {
 fn a_small_page_matches_the_golden_file() {
     let golden =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("src/report/output/html/tests/small.html");
-    let body = body(&small());
+    let body = with_empty_plot(&body(&small()), &small());
     tags(&html(&small()));
     assert_golden(golden, &body);
 }

@@ -52,7 +52,9 @@ impl Numbers {
 pub(super) struct Content {
     /// What readers see, without the symbols.
     pub(super) text: String,
-    /// The same in LaTeX.
+    /// The width of the text, in sixths of a digit's width.
+    sixths: usize,
+    /// The text in LaTeX.
     pub(super) latex: String,
     /// The digits of a number that can be aligned at its decimal point.
     pub(super) digits: Option<String>,
@@ -66,6 +68,15 @@ pub(super) struct Content {
 
 impl Content {
     pub(super) fn of(cell: &Cell) -> Content {
+        Content::new(cell, None)
+    }
+
+    /// Like [`Content::of`], but these `numbers` of a plain text go through siunitx too.
+    pub(super) fn with_numbers(cell: &Cell, numbers: Numbers) -> Content {
+        Content::new(cell, Some(numbers))
+    }
+
+    fn new(cell: &Cell, numbers: Option<Numbers>) -> Content {
         let value = match cell.unmarked() {
             Cell::Sparse(number) => Cell::Number(number),
             value => value,
@@ -82,30 +93,20 @@ impl Content {
             }
             _ => value.shown(),
         };
+        let (latex, numbers) = match (&value, numbers) {
+            (Cell::Text(_) | Cell::System(..), Some(numbers)) => (numbers.latex(&text), numbers),
+            (Cell::Text(_) | Cell::System(..), None) => (latex_cell::latex(&value), Numbers::None),
+            _ => (latex_cell::latex(&value), Numbers::All),
+        };
         Content {
+            sixths: sixths(&text),
             text,
-            latex: latex_cell::latex(&value),
+            latex,
             digits,
             symbols: notes::symbols(cell),
             symbol_count: cell.symbols().len(),
-            numbers: match value {
-                Cell::Text(_) | Cell::System(..) => Numbers::None,
-                _ => Numbers::All,
-            },
-            is_value: matches!(value, Cell::Number(_) | Cell::Interval(..)),
-        }
-    }
-
-    /// Like [`Content::of`], but these `numbers` of a plain text go through siunitx too.
-    pub(super) fn with_numbers(cell: &Cell, numbers: Numbers) -> Content {
-        let content = Content::of(cell);
-        if content.numbers == Numbers::All {
-            return content;
-        }
-        Content {
-            latex: numbers.latex(&content.text),
             numbers,
-            ..content
+            is_value: matches!(value, Cell::Number(_) | Cell::Interval(..)),
         }
     }
 
@@ -133,7 +134,11 @@ impl Content {
     }
 
     pub(super) fn width(&self) -> usize {
-        width(&self.text) + self.symbol_count
+        self.text_width() + self.symbol_count
+    }
+
+    fn text_width(&self) -> usize {
+        self.sixths.div_ceil(6)
     }
 
     pub(super) fn with_symbols(&self) -> String {
@@ -144,6 +149,7 @@ impl Content {
     pub(super) fn then(&self, separator: &str, next: &Content) -> Content {
         Content {
             text: format!("{}{separator}{}", self.text, next.text),
+            sixths: self.sixths + sixths(separator) + next.sixths,
             latex: self.with_symbols() + &escape(separator) + &next.latex,
             digits: None,
             ..next.clone()
@@ -153,6 +159,7 @@ impl Content {
     pub(super) fn in_parentheses(&self) -> Content {
         Content {
             text: format!("({})", self.text),
+            sixths: self.sixths + sixths("()"),
             latex: format!("({})", self.latex),
             digits: None,
             ..self.clone()
@@ -166,7 +173,7 @@ impl Content {
 
     /// Returns lines of at most `max_width`. The last one has the symbols.
     pub(super) fn wrapped(&self, max_width: usize) -> Vec<Content> {
-        if width(&self.text) <= max_width {
+        if self.text_width() <= max_width {
             return vec![self.clone()];
         }
         self.divided_into(&wrap(&self.text, max_width))
@@ -192,7 +199,7 @@ impl Content {
     }
 
     pub(super) fn line_count(&self, max_width: usize) -> usize {
-        if width(&self.text) <= max_width {
+        if self.text_width() <= max_width {
             return 1;
         }
         wrap(&self.text, max_width).len()
@@ -213,14 +220,20 @@ pub(super) fn widest<'a>(contents: impl IntoIterator<Item = &'a Content>) -> usi
 
 /// Counts characters, in units of a digit's width. Narrow ones count less, and wide ones more.
 fn width(text: &str) -> usize {
+    sixths(text).div_ceil(6)
+}
+
+fn sixths(text: &str) -> usize {
     let sixths = |c: char| match c {
+        ' ' | '.' | ',' | ':' | ';' | '-' | '(' | ')' | 'f' | 'i' | 'j' | 'l' => 4,
+        'c' | 'e' | 'r' | 's' | 't' | 'z' => 5,
+        'A'..='Z' | 'm' | 'w' | '%' | '+' | '=' | '<' | '>' | '−' | '×' | '≥' | '→' => 9,
+        '\0'..='\x7f' => 6,
         _ if lacks_glyph(c) => 6 * CODE_POINT_WIDTH,
-        _ if " .,:;-()fijl".contains(c) => 4,
-        _ if "cerstz".contains(c) => 5,
-        _ if c.is_uppercase() || "mw%+=<>−×≥→".contains(c) => 9,
+        _ if c.is_uppercase() => 9,
         _ => 6,
     };
-    text.chars().map(sixths).sum::<usize>().div_ceil(6)
+    text.chars().map(sixths).sum()
 }
 
 /// Splits a text at its spaces, except before a percent sign and within a short parenthesis.
@@ -244,15 +257,20 @@ fn words(text: &str) -> Vec<String> {
 fn wrap(text: &str, max_width: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let mut line = String::new();
+    let mut line_sixths = 0;
     for word in words(text) {
         for piece in pieces(&word, max_width) {
-            if !line.is_empty() && width(&format!("{line}{piece}")) > max_width {
+            let piece_sixths = sixths(piece);
+            if !line.is_empty() && line_sixths + piece_sixths > 6 * max_width {
                 lines.push(line.trim_end().to_owned());
                 line.clear();
+                line_sixths = 0;
             }
             line += piece;
+            line_sixths += piece_sixths;
         }
         line.push(' ');
+        line_sixths += sixths(" ");
     }
     lines.push(line.trim_end().to_owned());
     lines

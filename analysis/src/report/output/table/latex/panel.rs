@@ -1,5 +1,6 @@
 //! Fits columns side by side into one line, and counts the lines of their rows.
 
+use std::cell::OnceCell;
 use std::rc::Rc;
 
 use super::content::{Content, widest};
@@ -37,6 +38,7 @@ const MAX_ROWS_WITHOUT_SPACE: usize = 6;
 #[derive(Clone)]
 pub(super) struct SizedColumn<'a> {
     pub(super) column: &'a GridColumn,
+    pub(super) number_format: Option<NumberFormat<'a>>,
     pub(super) width: usize,
     /// The width with the narrow heading.
     unwrapped_width: usize,
@@ -53,6 +55,8 @@ pub(super) struct Panel<'a> {
     pub(super) headings: Rc<RowHeadings>,
     /// The lines of each row, without its heading.
     pub(super) row_lines: Vec<usize>,
+    /// The lines of each row's heading. Most shapes lose before these are counted.
+    heading_line_counts: OnceCell<Vec<usize>>,
     is_wrapped: bool,
     /// Whether a third of the rows take several lines. Space then separates all rows.
     has_tall_rows: bool,
@@ -61,17 +65,18 @@ pub(super) struct Panel<'a> {
 }
 
 /// The widest parts of a column's numbers, which are aligned at their decimal points.
-pub(super) struct NumberFormat {
+#[derive(Clone, Copy)]
+pub(super) struct NumberFormat<'a> {
     pub(super) has_sign: bool,
     pub(super) whole_digits: usize,
     pub(super) decimals: usize,
     /// The widest symbols after a number, and their count.
-    pub(super) symbols: (usize, String),
+    pub(super) symbols: (usize, &'a str),
 }
 
 impl GridColumn {
     /// Returns `None` if the column has no numbers to align.
-    pub(super) fn number_format(&self) -> Option<NumberFormat> {
+    fn number_format(&self) -> Option<NumberFormat<'_>> {
         if self.kind != ColumnKind::Number {
             return None;
         }
@@ -86,13 +91,13 @@ impl GridColumn {
             whole_digits: parts.clone().map(|(whole, _)| whole.len()).max()?,
             decimals: parts.map(|(_, decimals)| decimals.len()).max()?,
             symbols: marks
-                .map(|cell| (cell.symbol_count, cell.symbols.clone()))
+                .map(|cell| (cell.symbol_count, cell.symbols.as_str()))
                 .max()?,
         })
     }
 }
 
-impl NumberFormat {
+impl NumberFormat<'_> {
     fn width(&self) -> usize {
         let separators = (self.whole_digits - 1) / 3 + usize::from(self.decimals > 0);
         let signs = 2 * usize::from(self.has_sign) + self.symbols.0;
@@ -102,17 +107,20 @@ impl NumberFormat {
 
 impl<'a> SizedColumn<'a> {
     pub(super) fn new(column: &'a GridColumn) -> Self {
-        let aligned = column.number_format().map_or(0, |format| format.width());
+        let number_format = column.number_format();
+        let aligned = number_format.map_or(0, |format| format.width());
         let values = column.cells.iter().filter(|cell| cell.is_value);
         let narrow_head = column.narrow_head.as_ref().unwrap_or(&column.head);
         let fixed = widest(values.chain(narrow_head).chain(&column.below)).max(aligned);
         let cells = widest(&column.cells);
-        let words = column.cells.iter().map(Content::widest_word).max();
+        let wrapping = (column.cells.iter()).filter(|cell| cell.width() > MIN_WRAPPED_WIDTH);
+        let words = wrapping.map(Content::widest_word).max();
         let wrapped = (cells / MAX_CELL_LINES)
             .max(words.unwrap_or(0))
             .clamp(MIN_WRAPPED_WIDTH, MAX_NEEDED_WIDTH);
         SizedColumn {
             column,
+            number_format,
             width: cells.max(fixed).max(widest(&column.head)),
             unwrapped_width: cells.max(fixed),
             min_width: cells.min(wrapped).max(fixed),
@@ -214,6 +222,7 @@ impl<'a> Panel<'a> {
             line_width,
             headings,
             row_lines,
+            heading_line_counts: OnceCell::new(),
         }
     }
 
@@ -278,11 +287,17 @@ impl<'a> Panel<'a> {
 
     /// Returns the lines of a row with its heading. The first row of a tabular repeats its heading.
     pub(super) fn lines_of_row(&self, row: usize, is_first: bool) -> f64 {
-        let heading = self.headings.by_row.get(row);
+        let counts = (self.heading_line_counts).get_or_init(|| self.count_heading_lines());
+        let heading = counts.get(row).copied();
         let heading = heading.filter(|_| is_first || self.headings.changes_at(row));
-        let heading = heading.map_or(0, |parts| self.heading_lines(parts).len());
         let has_space = !is_first && self.has_space_above(row);
-        (heading + self.row_lines[row]) as f64 + if has_space { SPACE } else { 0.0 }
+        (heading.unwrap_or(0) + self.row_lines[row]) as f64 + if has_space { SPACE } else { 0.0 }
+    }
+
+    fn count_heading_lines(&self) -> Vec<usize> {
+        let equal = self.headings.by_row.chunk_by(|one, next| one == next);
+        let counts = equal.map(|rows| vec![self.heading_lines(&rows[0]).len(); rows.len()]);
+        counts.flatten().collect()
     }
 
     pub(super) fn lines(&self) -> f64 {

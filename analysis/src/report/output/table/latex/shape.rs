@@ -30,6 +30,23 @@ pub(super) struct Shape<'a> {
     pub(super) panels: Vec<Panel<'a>>,
 }
 
+/// A grid with the widths of its columns, which all its shapes start from.
+struct SizedGrid<'a> {
+    grid: &'a Grid,
+    labels: Vec<SizedColumn<'a>>,
+    values: Vec<SizedColumn<'a>>,
+}
+
+impl<'a> SizedGrid<'a> {
+    fn new(grid: &'a Grid) -> Self {
+        SizedGrid {
+            grid,
+            labels: grid.labels.iter().map(SizedColumn::new).collect(),
+            values: grid.values.iter().map(SizedColumn::new).collect(),
+        }
+    }
+}
+
 /// The arrangements that a table may have.
 pub(super) struct Grids {
     /// The first one is the plain table.
@@ -60,7 +77,8 @@ impl Grids {
 
 impl<'a> Shape<'a> {
     pub(super) fn choose(grids: &'a Grids, line_width: usize) -> Shape<'a> {
-        let mut best = Shape::new(&grids.upright[0], 0, line_width);
+        let plain = SizedGrid::new(&grids.upright[0]);
+        let mut best = Shape::new(&plain, 0, line_width);
         if matches!(&best.panels[..], [only] if only.fits_unwrapped() && only.lines() <= MAX_LINES)
         {
             return best;
@@ -69,15 +87,16 @@ impl<'a> Shape<'a> {
         if let Some(list) = &grids.transposed
             && best.grid.row_count == 1
         {
-            let list = Shape::new(list, 0, line_width);
+            let list = Shape::new(&SizedGrid::new(list), 0, line_width);
             if list.panels.iter().all(|panel| panel.excess() == 0) {
                 return list;
             }
         }
-        for grid in grids.upright.iter().chain(&grids.transposed) {
+        let others = grids.upright[1..].iter().chain(&grids.transposed);
+        for grid in [plain].into_iter().chain(others.map(SizedGrid::new)) {
             for moved_labels in 0..=grid.labels.len() {
-                let shape = Shape::new(grid, moved_labels, line_width);
-                if shape.cost() < best.cost() {
+                let shape = Shape::new(&grid, moved_labels, line_width);
+                if shape.is_better_than(&best) {
                     best = shape;
                 }
             }
@@ -86,8 +105,12 @@ impl<'a> Shape<'a> {
     }
 
     /// The first label becomes a line above its rows, and then the widest ones, up to `moved_labels`.
-    fn new(grid: &'a Grid, moved_labels: usize, line_width: usize) -> Shape<'a> {
-        let labels: Vec<SizedColumn<'a>> = grid.labels.iter().map(SizedColumn::new).collect();
+    fn new(sized: &SizedGrid<'a>, moved_labels: usize, line_width: usize) -> Shape<'a> {
+        let SizedGrid {
+            grid,
+            labels,
+            values,
+        } = sized;
         let mut order: Vec<usize> = (0..labels.len()).collect();
         order.sort_by_key(|at| (*at > 0, Reverse(labels[*at].width)));
         let (moved, kept): (Vec<usize>, Vec<usize>) =
@@ -95,8 +118,7 @@ impl<'a> Shape<'a> {
         let moved: Vec<&GridColumn> = moved.iter().map(|at| &grid.labels[*at]).collect();
         let mut kept: Vec<SizedColumn<'a>> = kept.iter().map(|at| labels[*at].clone()).collect();
         let headings = Rc::new(RowHeadings::new(&moved, grid.row_count));
-        let values: Vec<SizedColumn<'a>> = grid.values.iter().map(SizedColumn::new).collect();
-        let mut parts = split_evenly(&kept, &values, line_width);
+        let mut parts = split_evenly(&kept, values, line_width);
         // Where the labels cannot match the rows of two panels, the first value is repeated too.
         if parts.len() > 1
             && grid.has_rows_with_equal_labels()
@@ -115,14 +137,20 @@ impl<'a> Shape<'a> {
         }
     }
 
-    fn cost(&self) -> (usize, usize, f64) {
-        let excess = self.panels.iter().map(Panel::excess).max().unwrap_or(0);
+    fn is_better_than(&self, other: &Shape<'_>) -> bool {
+        let excess = |shape: &Shape<'_>| shape.panels.iter().map(Panel::excess).max().unwrap_or(0);
+        (excess(self).cmp(&excess(other)))
+            .then(self.panels.len().cmp(&other.panels.len()))
+            .then_with(|| self.weighted_lines().total_cmp(&other.weighted_lines()))
+            .is_lt()
+    }
+
+    fn weighted_lines(&self) -> f64 {
         let weighted_lines = |panel: &Panel<'_>| match panel.headings.by_row[..] {
             [] => panel.lines(),
             _ => panel.lines() * ROW_HEADING_COST,
         };
-        let lines = self.panels.iter().map(weighted_lines).sum();
-        (excess, self.panels.len(), lines)
+        self.panels.iter().map(weighted_lines).sum()
     }
 }
 

@@ -4,23 +4,23 @@ use std::fmt::Write as _;
 
 use super::content::Content;
 use super::floats::Block;
-use super::grid::GridColumn;
 use super::panel::{NumberFormat, Panel, SizedColumn, spans, width_below_heading};
 use crate::prose::text_if;
 use crate::report::document::ColumnKind;
 
-enum Align {
+enum Align<'a> {
     Left,
     Centre,
     Right,
     /// At the decimal point.
-    Point(NumberFormat),
+    Point(NumberFormat<'a>),
 }
 
-impl Align {
-    fn of(column: &GridColumn) -> Align {
+impl<'a> Align<'a> {
+    fn of(sized: &SizedColumn<'a>) -> Self {
+        let column = sized.column;
         let is_count = |cell: &Content| cell.is_numeral() || cell.is_dash();
-        match (column.number_format(), column.kind) {
+        match (sized.number_format, column.kind) {
             (Some(format), _) => Align::Point(format),
             (None, ColumnKind::Number | ColumnKind::Interval) => Align::Centre,
             (None, ColumnKind::Text) if column.cells.iter().all(is_count) => Align::Right,
@@ -34,7 +34,7 @@ impl Align {
             Align::Centre => "c".to_owned(),
             Align::Right => "r".to_owned(),
             Align::Point(format) => {
-                let (_, symbols) = &format.symbols;
+                let (_, symbols) = format.symbols;
                 format!(
                     "S[table-format={}{}.{}{}]",
                     text_if(format.has_sign, "-"),
@@ -62,8 +62,8 @@ impl Align {
 
 pub(super) fn tabular(block: &Block<'_>) -> String {
     let panel = block.panel;
-    let aligns = panel.columns.iter().map(|one| Align::of(one.column));
-    let aligns: Vec<Align> = aligns.collect();
+    let aligns = panel.columns.iter().map(Align::of);
+    let aligns: Vec<Align<'_>> = aligns.collect();
     let specifications: Vec<String> = aligns.iter().map(Align::specification).collect();
     let mut text = format!(
         "\\begin{{tabular}}{{@{{}}{}@{{}}}}\n\\toprule\n{}",
@@ -100,7 +100,7 @@ pub(super) fn tabular(block: &Block<'_>) -> String {
 }
 
 /// Returns the lines of a cell: its text, and then its interval.
-fn cell_lines(sized: &SizedColumn<'_>, align: &Align, row: usize) -> Vec<String> {
+fn cell_lines(sized: &SizedColumn<'_>, align: &Align<'_>, row: usize) -> Vec<String> {
     let lines = sized.column.cells[row].wrapped(sized.width);
     let lines = lines.iter().map(|line| align.cell(line));
     let interval = sized.interval_below(row);
