@@ -41,11 +41,10 @@ impl Number {
 
     /// Returns a setting, which is exact: all digits, up to six decimals.
     pub(crate) fn setting(value: f64) -> Self {
-        let mut number = Number { value, decimals: 6 };
-        while number.decimals > 0 && number.digits().ends_with('0') {
-            number.decimals -= 1;
-        }
-        number
+        let digits = Number { value, decimals: 6 }.digits();
+        let zeros = digits.bytes().rev().take_while(|digit| *digit == b'0');
+        let decimals = zeros.fold(6, |decimals, _| decimals - 1);
+        Number { value, decimals }
     }
 
     /// Adds decimals until the rounded number differs from `other`. Otherwise a CI that excludes 1

@@ -23,6 +23,9 @@ impl Key {
     /// Returns the keys that have several values. A system that lacks a setting does not make it
     /// vary, and a workload's name stands for its faults and its definition.
     pub(crate) fn varying(groups: &[&Group<'_>]) -> Vec<Key> {
+        if groups.len() < 2 {
+            return Vec::new();
+        }
         let workloads = grouped_by(groups.iter().copied(), |group| &group.config().workload);
         let varies = |key: &Key| {
             if key.is_derived() {

@@ -147,11 +147,12 @@ fn drawable_points(series: &Series) -> Vec<(f64, f64)> {
 /// that never falls, these are also the column's lowest and highest points, which is enough to draw
 /// it (Jugel et al., "M4: A Visualization-Oriented Time Series Data Aggregation", VLDB 2014).
 fn downsample(line: &[(f64, f64)], panel: &Panel) -> Vec<(f64, f64)> {
-    let column = |&(quantile, _): &(f64, f64)| (panel.pixel_x(quantile) * 2.0) as i64;
+    let column = |&point: &(f64, f64)| ((panel.pixel_x(point.0) * 2.0) as i64, point);
+    let line: Vec<_> = line.iter().map(column).collect();
     let mut kept = Vec::new();
-    for points in line.chunk_by(|one, other| column(one) == column(other)) {
-        kept.push(points[0]);
-        if let [_, .., last] = points {
+    for points in line.chunk_by(|(one, _), (other, _)| one == other) {
+        kept.push(points[0].1);
+        if let [_, .., (_, last)] = points {
             kept.push(*last);
         }
     }

@@ -40,7 +40,15 @@ impl OwnReport {
     pub(crate) fn new(entry: &Entry, context: &Context<'_>, plots: Plots) -> OwnReport {
         let summary = Summary::new(context);
         let is_built_in_suite = has_built_in_suite(context);
-        let mut document = compose(context, &summary, plots);
+        let (mut document, (configurations, findings)) = rayon::join(
+            || compose(context, &summary, plots),
+            || {
+                (
+                    Configurations::new(context),
+                    short_findings(context, &summary),
+                )
+            },
+        );
         document.edit_tables(&|table| {
             table.key_comments = key_comments(&entry.name.id, table, is_built_in_suite);
         });
@@ -53,10 +61,10 @@ impl OwnReport {
             name: entry.name.readable.clone(),
             is_search: context.data.has_search(),
             id: entry.name.id.clone(),
-            configurations: Configurations::new(context),
+            configurations,
             document,
             answer_table: Suite::of(context).map(|suite| suite.table),
-            findings: short_findings(context, &summary),
+            findings,
             summary,
         }
     }

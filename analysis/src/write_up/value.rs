@@ -99,7 +99,7 @@ pub(super) fn value(report: &Quotable, key: &str) -> Result<Content, Problem> {
         let name = fit.keyed.experiment.filter(|_| all.len() > 1);
         let origin = name.map_or_default(|name| format!("{FROM}{EXPERIMENT}{name}"));
         let shortest = fit.keyed.rows.shortest();
-        for row in fit.rows.iter().filter_map(|row| shortest[*row].as_deref()) {
+        for row in fit.rows.iter().filter_map(|row| shortest[*row]) {
             keys.push(join_non_empty([table, row, parts.column].map(str::to_owned), "/") + &origin);
         }
     }

@@ -18,6 +18,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::iter::zip;
 use std::path::{Path, PathBuf};
 
+use rayon::prelude::*;
 use telegraft_formats::home;
 use telegraft_formats::results::{Problem, Reason, Row as _, RunRow};
 use telegraft_formats::suite::inline_workloads;
@@ -59,9 +60,14 @@ impl Directories {
         choose_drawn: ChooseDrawn,
     ) -> Result<Directories, AnalysisError> {
         let located = locate_all(paths)?;
+        let paths = &located.directories;
+        let read = paths
+            .par_iter()
+            .map(|path| read_directory(path, choose_drawn));
+        let read: Vec<_> = read.collect();
         let mut all = Vec::new();
-        for (path, spelled) in zip(&located.directories, in_commands(&located.directories)) {
-            let mut directory = read_directory(path, choose_drawn)?;
+        for ((path, spelled), directory) in zip(paths, in_commands(paths)).zip(read) {
+            let mut directory = directory?;
             directory.source.path_in_commands = spelled;
             directory.source.position = all.len();
             directory.source.is_nested = located.nested.contains(path);

@@ -30,6 +30,8 @@ pub(crate) use titles::{
     EXPERIMENT_COLUMN, MICROBENCH_PREFIX, TableId, qualified, split_qualified,
 };
 
+use rayon::prelude::*;
+
 use crate::lists::grouped_by;
 use crate::plots::svg::svg;
 use crate::plots::{Drawing, Plot};
@@ -298,21 +300,21 @@ impl Section {
     }
 
     /// Edits its blocks, also those in folds and in its sections.
-    pub(crate) fn edit_blocks(&mut self, edit: &dyn Fn(&mut Block)) {
+    pub(crate) fn edit_blocks(&mut self, edit: &(dyn Fn(&mut Block) + Sync)) {
         edit_blocks(&mut self.blocks, &mut self.sections, edit);
     }
 }
 
-fn edit_blocks(blocks: &mut [Block], sections: &mut [Section], edit: &dyn Fn(&mut Block)) {
+fn edit_blocks(blocks: &mut [Block], sections: &mut [Section], edit: &(dyn Fn(&mut Block) + Sync)) {
     for block in blocks {
         match block {
             Block::Folded { blocks, .. } => edit_blocks(blocks, &mut [], edit),
             block => edit(block),
         }
     }
-    for section in sections {
-        section.edit_blocks(edit);
-    }
+    sections
+        .par_iter_mut()
+        .for_each(|section| section.edit_blocks(edit));
 }
 
 /// Returns all blocks in order, with the content of each folded block in its place.

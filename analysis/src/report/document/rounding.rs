@@ -16,7 +16,7 @@ impl Document {
         }
     }
 
-    pub(crate) fn edit_tables(&mut self, edit: &dyn Fn(&mut Table)) {
+    pub(crate) fn edit_tables(&mut self, edit: &(dyn Fn(&mut Table) + Sync)) {
         edit_blocks(&mut self.lead, &mut self.sections, &|block| {
             if let Block::Table(table) | Block::FileOnlyTable(table) = block {
                 edit(table);

@@ -344,7 +344,10 @@ fn with_curly_quotes(text: &str) -> String {
 pub(crate) fn escape(text: &str) -> String {
     let mut escaped = String::new();
     for c in one_line(text).chars() {
-        if r"|<*_`[\&~$".contains(c) {
+        if matches!(
+            c,
+            '|' | '<' | '*' | '_' | '`' | '[' | '\\' | '&' | '~' | '$'
+        ) {
             escaped.push('\\');
         }
         escaped.push(c);
@@ -398,7 +401,13 @@ pub(crate) fn first_sentence(text: &str) -> &str {
 
 /// Replaces line breaks and other control characters by spaces.
 pub(crate) fn one_line(text: &str) -> String {
-    text.replace(char::is_control, " ")
+    for byte in text.as_bytes() {
+        // In UTF-8, each control character begins with such a byte. Few texts have one.
+        if matches!(byte, ..0x20 | 0x7f | 0xc2) {
+            return text.replace(char::is_control, " ");
+        }
+    }
+    text.to_owned()
 }
 
 /// Returns the text on one line, truncated to `max_chars` characters.

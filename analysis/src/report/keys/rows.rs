@@ -1,6 +1,6 @@
 //! Finds the rows of a table that a key fits.
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::lists::distinct;
 use crate::report::document::{Cell, ColumnKind, Table};
@@ -101,35 +101,44 @@ impl RowKeys {
         common
     }
 
-    /// Keeps those of each row's `candidates` that fit only this row.
-    fn unique(&self, candidates: impl Fn(usize) -> Vec<String>) -> Vec<Vec<String>> {
-        // Many rows have the same candidates, and each is looked up only once.
-        let mut found: FxHashMap<String, Vec<usize>> = FxHashMap::default();
-        let unique = |row: usize| {
-            let mut keys = candidates(row);
-            keys.retain(|key| *found.entry(key.clone()).or_insert_with(|| self.find(key)) == [row]);
-            keys
-        };
-        (0..self.keys.len()).map(unique).collect()
+    /// Returns a test of whether a key fits only this row. It looks up a key of several rows only once.
+    fn fits_only(&self) -> impl FnMut(&str, usize) -> bool {
+        let mut ambiguous = FxHashSet::default();
+        move |key, row| {
+            if ambiguous.contains(key) {
+                return false;
+            }
+            let found = self.find(key);
+            if found.len() > 1 {
+                ambiguous.insert(key.to_owned());
+            }
+            found == [row]
+        }
     }
 
     /// Returns for each row the fewest cells that fit only it; `None` if another row has the same key.
-    pub(crate) fn shortest(&self) -> Vec<Option<String>> {
-        let unique = self.unique(|row| beginnings(&self.keys[row]).map(str::to_owned).collect());
-        unique
-            .into_iter()
-            .map(|keys| keys.into_iter().next())
+    pub(crate) fn shortest(&self) -> Vec<Option<&str>> {
+        let mut fits_only = self.fits_only();
+        let keys = self.keys.iter().enumerate();
+        keys.map(|(row, key)| beginnings(key).find(|beginning| fits_only(beginning, row)))
             .collect()
     }
 
     /// Returns for each row the keys in ASCII that fit only it.
     pub(crate) fn spellings(&self) -> Vec<Vec<String>> {
-        self.unique(|row| self.possible_spellings(row))
+        let mut fits_only = self.fits_only();
+        let spellings = |row: usize| {
+            let wholes = self.whole_spellings(row);
+            let candidates = distinct(wholes.iter().flat_map(|whole| beginnings(whole)));
+            let unique = candidates.into_iter().filter(|key| fits_only(key, row));
+            unique.map(str::to_owned).collect()
+        };
+        (0..self.keys.len()).map(spellings).collect()
     }
 
-    /// Returns a row's whole key and its beginnings, also with none or only one of the settings that
+    /// Returns a row's whole key, also with none or only one of the settings that
     /// follow the first part of a cell.
-    fn possible_spellings(&self, index: usize) -> Vec<String> {
+    fn whole_spellings(&self, index: usize) -> Vec<String> {
         let mut wholes = self.in_ascii[index].clone();
         let cells: Vec<Vec<&str>> = (self.in_ascii[index][0].split('/'))
             .map(|cell| cell.split(", ").collect())
@@ -141,8 +150,7 @@ impl RowKeys {
             });
             wholes.push(shortened.collect::<Vec<_>>().join("/"));
         }
-        let candidates = distinct(wholes.iter().flat_map(|whole| beginnings(whole)));
-        candidates.into_iter().map(str::to_owned).collect()
+        distinct(wholes)
     }
 }
 
@@ -198,8 +206,9 @@ fn without_checksums(key: &str) -> String {
 
 /// Returns `key` as it can be typed.
 pub(crate) fn normalized(key: &str) -> String {
+    let mut pairs = key.as_bytes().array_windows();
     // TeX drops the spaces around each part of a key.
-    if key.contains(" /") || key.contains("/ ") {
+    if pairs.any(|pair| matches!(pair, b" /" | b"/ ")) {
         let parts: Vec<String> = key.split('/').map(normalized).collect();
         return parts.join("/");
     }

@@ -8,8 +8,10 @@ use crate::report::document::Cell;
 /// The most characters of a number. A longer one gets an exponent.
 const MAX_DIGITS: usize = 14;
 
-/// Besides a space, these may stand next to a number in a phrase.
-const DELIMITERS: &str = " \u{a0}();/>≥–";
+/// Whether a character may stand next to a number in a phrase.
+fn is_delimiter(c: char) -> bool {
+    matches!(c, ' ' | '\u{a0}' | '(' | ')' | ';' | '/' | '>' | '≥' | '–')
+}
 
 /// Returns a cell without its marks.
 pub(crate) fn latex(cell: &Cell) -> String {
@@ -48,7 +50,6 @@ fn num(number: Number) -> String {
 }
 
 fn with_numbers(phrase: &str) -> String {
-    let is_delimiter = |c: char| DELIMITERS.contains(c);
     let mut latex = String::new();
     // What follows the last number.
     let mut text = String::new();
@@ -68,6 +69,9 @@ fn with_numbers(phrase: &str) -> String {
 /// Converts a word that is a number as [`Number`] prints it, or with a plus sign.
 fn word_as_number(word: &str) -> Option<String> {
     let unsigned = word.trim_prefix('+');
+    if !unsigned.ends_with(|c: char| c.is_ascii_digit()) {
+        return None;
+    }
     let decimals = unsigned.split_once('.').map_or(0, |(_, rest)| rest.len());
     let number = Number {
         value: unsigned.replace(',', "").replace('−', "-").parse().ok()?,

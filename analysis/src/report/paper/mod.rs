@@ -359,7 +359,7 @@ fn texts_and_plots(
         let subject = escape(&capitalized(&experiment.subject(Form::Full, experiments)));
         format!("\\item {subject} (Section~{}).\n", experiment.reference())
     });
-    let mut texts: Vec<(String, String)> = [
+    let texts = [
         ("abstract", abstract_text::latex(results, experiments)),
         ("aspects", aspects.collect()),
         ("method", method),
@@ -369,11 +369,8 @@ fn texts_and_plots(
             method::threats(&presented.context, results.questions, exam, experiments),
         ),
         ("conclusions", conclusions::latex(results, experiments)),
-    ]
-    .map(|(name, text)| (name.to_owned(), text))
-    .into();
-    let mut files = Vec::new();
-    for section in sections {
+    ];
+    let of_section = |section: &PaperSection| {
         let mut answer = section.answer_latex(presented.context.data, experiments);
         if exam.is_some_and(|exam| exam.answered.contains(&section.name)) {
             answer.insert_str(0, MARK_ANSWER);
@@ -385,14 +382,18 @@ fn texts_and_plots(
             answer += &std::mem::take(&mut tables);
         }
         let figures = section.floats.figures_latex();
-        for (kind, text) in [("answer", answer), ("figure", figures), ("table", tables)] {
-            texts.push((format!("{}-{kind}", section.name), text));
-        }
-        files.extend(section.floats.pdfs());
-    }
-    for (name, text) in texts {
-        files.push(GeneratedFile::tex(&name, &text));
-    }
+        let texts = [("answer", answer), ("figure", figures), ("table", tables)];
+        let tex = |(kind, text): (&str, String)| {
+            GeneratedFile::tex(&format!("{}-{kind}", section.name), &text)
+        };
+        section
+            .floats
+            .pdfs()
+            .chain(texts.map(tex))
+            .collect::<Vec<_>>()
+    };
+    let mut files: Vec<_> = sections.par_iter().flat_map_iter(of_section).collect();
+    files.extend(texts.map(|(name, text)| GeneratedFile::tex(name, &text)));
     files
 }
 

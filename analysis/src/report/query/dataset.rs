@@ -407,9 +407,9 @@ impl Dimension {
 
     /// Whether rows that agree in `others` agree in this dimension too.
     pub(super) fn follows_from(&self, others: &[&Dimension], rows: &[Row]) -> bool {
-        partition(rows, others)
-            .iter()
-            .all(|part| self.values(part).len() == 1)
+        let value = |row: Row| self.levels[row].as_ref().map(|level| &level.spelled);
+        let is_uniform = |rows: &[Row]| rows.iter().all(|row| value(*row) == value(rows[0]));
+        is_uniform(rows) || partition(rows, others).iter().all(|part| is_uniform(part))
     }
 }
 

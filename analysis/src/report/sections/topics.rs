@@ -424,8 +424,9 @@ pub(crate) fn is_topic(section: &Section) -> bool {
     TOPICS.iter().any(|topic| topic.anchor == section.anchor)
 }
 
-fn answers_by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
-    let mut all = TOPICS.map(|topic| (topic.answers)(context.subject_only(), context));
+fn answers_by_topic(context: &Context<'_>) -> Vec<Vec<Ranked>> {
+    let answers = |topic: &Topic| (topic.answers)(context.subject_only(), context);
+    let mut all: Vec<_> = TOPICS.par_iter().map(answers).collect();
     let is_exclusive = |answer: &Ranked| answer.rank == Rank::Exclusive;
     if all.iter().flatten().any(is_exclusive) {
         for answers in &mut all {
@@ -515,9 +516,9 @@ fn setting_rank(context: &Context<'_>, setting: Setting) -> Rank {
 
 /// Plots the varied settings that are wanted.
 fn sweep_plots(context: &Context<'_>, is_wanted: fn(&Varied) -> bool) -> Vec<Figure> {
-    let varied = context.varied.iter();
+    let varied = context.varied.par_iter();
     varied
         .filter(|varied| is_wanted(varied))
-        .flat_map(|varied| sweep_figures::figures(context, varied))
+        .flat_map_iter(|varied| sweep_figures::figures(context, varied))
         .collect()
 }

@@ -21,15 +21,17 @@ struct Switch {
 
 impl Switch {
     fn for_setting(setting: Setting, row: &RunLine) -> Option<Self> {
-        let (noun, is_on) = match (setting, setting.amount(row).as_str()) {
-            (Setting::Durability, value @ ("fsync" | "none")) => ("fsync", value == "fsync"),
-            (Setting::Tls, value @ ("on" | "off")) => ("TLS", value == "on"),
-            (Setting::Ids, value @ ("on" | "off")) => ("message IDs", value == "on"),
-            (Setting::Rtt, "none") => ("added RTT", false),
-            (Setting::SyncTime, "none") => ("added fsync latency", false),
+        let (noun, on, off) = match setting {
+            Setting::Durability => ("fsync", Some("fsync"), "none"),
+            Setting::Tls => ("TLS", Some("on"), "off"),
+            Setting::Ids => ("message IDs", Some("on"), "off"),
+            Setting::Rtt => ("added RTT", None, "none"),
+            Setting::SyncTime => ("added fsync latency", None, "none"),
             _ => return None,
         };
-        Some(Switch { noun, is_on })
+        let amount = setting.amount(row);
+        let is_on = on == Some(&amount);
+        (is_on || amount == off).then_some(Switch { noun, is_on })
     }
 }
 

@@ -145,17 +145,18 @@ fn braced(items: impl IntoIterator<Item = String>) -> String {
 
 /// Returns a part of a key as an author types it; `None` if TeX would read other characters.
 fn typed(key: &str) -> Option<String> {
-    let is_changed = key.contains(|c: char| c == '\\' || c.is_control())
-        || key.contains("^^")
-        || key.contains("  ");
     let mut escaped = String::with_capacity(key.len());
+    let mut previous = None;
     for c in key.chars() {
-        if matches!(c, '%' | '#' | '{' | '}') {
-            escaped.push('\\');
+        match (previous.replace(c), c) {
+            (Some('^'), '^') | (Some(' '), ' ') | (_, '\\') => return None,
+            _ if c.is_control() => return None,
+            (_, '%' | '#' | '{' | '}') => escaped.push('\\'),
+            _ => {}
         }
         escaped.push(c);
     }
-    (!is_changed).then_some(escaped)
+    Some(escaped)
 }
 
 /// TeX takes the last `/` of a key for the beginning of its column, and replaces signs such as `×`.
@@ -165,7 +166,7 @@ fn typed_column(column: &KeyedColumn) -> Option<String> {
 
 fn typed_rows(keyed: &KeyedTable<'_>) -> impl Iterator<Item = Option<String>> {
     let shortest = keyed.rows.shortest().into_iter();
-    shortest.map(|key| typed(&keys::normalized(&key?)))
+    shortest.map(|key| typed(&keys::normalized(key?)))
 }
 
 /// Returns the names of the rows and columns that an author cannot quote.

@@ -117,8 +117,12 @@ impl Layout {
             tables.retain(|table| !table.is_empty());
         } else {
             let all_headlines = topics::headlines(context);
-            let questions = all_headlines.par_iter().map(|headline| headline.question);
-            tables.par_extend(questions.flat_map(|one| tables_on(one, context.subject_only())));
+            let questions = distinct(all_headlines.iter().map(|headline| headline.question));
+            tables.par_extend(
+                questions
+                    .into_par_iter()
+                    .flat_map(|one| tables_on(one, context.subject_only())),
+            );
             if topics::are_replicas_a_setting(context) {
                 tables.retain(|table| table.id() != Some(TableId::ReplicaCosts));
             }

@@ -224,16 +224,19 @@ fn width(text: &str) -> usize {
 }
 
 fn sixths(text: &str) -> usize {
-    let sixths = |c: char| match c {
-        ' ' | '.' | ',' | ':' | ';' | '-' | '(' | ')' | 'f' | 'i' | 'j' | 'l' => 4,
-        'c' | 'e' | 'r' | 's' | 't' | 'z' => 5,
-        'A'..='Z' | 'm' | 'w' | '%' | '+' | '=' | '<' | '>' | '−' | '×' | '≥' | '→' => 9,
-        '\0'..='\x7f' => 6,
-        _ if lacks_glyph(c) => 6 * CODE_POINT_WIDTH,
-        _ if c.is_uppercase() => 9,
-        _ => 6,
-    };
-    text.chars().map(sixths).sum()
+    let mut sixths = 0;
+    for c in text.chars() {
+        sixths += match c {
+            ' ' | '.' | ',' | ':' | ';' | '-' | '(' | ')' | 'f' | 'i' | 'j' | 'l' => 4,
+            'c' | 'e' | 'r' | 's' | 't' | 'z' => 5,
+            'A'..='Z' | 'm' | 'w' | '%' | '+' | '=' | '<' | '>' | '−' | '×' | '≥' | '→' => 9,
+            '\0'..='\x7f' => 6,
+            _ if lacks_glyph(c) => 6 * CODE_POINT_WIDTH,
+            _ if c.is_uppercase() => 9,
+            _ => 6,
+        };
+    }
+    sixths
 }
 
 /// Splits a text at its spaces, except before a percent sign and within a short parenthesis.

@@ -63,7 +63,7 @@ impl<'a> Unit<'a> {
 
 /// A short panel stays whole, and so does a short group of rows.
 fn units<'a>(panel: &'a Panel<'a>) -> Vec<Unit<'a>> {
-    let rows: Vec<usize> = (0..panel.row_lines.len()).collect();
+    let rows: Vec<usize> = (0..panel.row_count).collect();
     if panel.lines() <= MAX_LINES * 0.75 {
         return vec![Unit::new(panel, 0..rows.len())];
     }

@@ -53,15 +53,21 @@ pub(super) struct Panel<'a> {
     /// The characters of a line.
     line_width: usize,
     pub(super) headings: Rc<RowHeadings>,
-    /// The lines of each row, without its heading.
-    pub(super) row_lines: Vec<usize>,
-    /// The lines of each row's heading. Most shapes lose before these are counted.
-    heading_line_counts: OnceCell<Vec<usize>>,
+    /// Most shapes lose before their lines are counted.
+    line_counts: OnceCell<LineCounts>,
+    pub(super) row_count: usize,
     is_wrapped: bool,
-    /// Whether a third of the rows take several lines. Space then separates all rows.
-    has_tall_rows: bool,
     /// Whether some rows share their first label, and the table is long enough to show that by space.
     has_groups: bool,
+}
+
+struct LineCounts {
+    /// Those of each row, without its heading.
+    rows: Vec<usize>,
+    /// Those of each row's heading. Without any, the list is empty.
+    headings: Vec<usize>,
+    /// Whether a third of the rows take several lines. Space then separates all rows.
+    has_tall_rows: bool,
 }
 
 /// The widest parts of a column's numbers, which are aligned at their decimal points.
@@ -208,21 +214,18 @@ impl<'a> Panel<'a> {
         if total_width(&columns, |column| column.width) > line_width {
             wrap_text(&mut columns, line_width - WRAPPING_MARGIN);
         }
-        let lines = |row| columns.iter().map(|one| one.line_count(row)).max();
-        let row_lines: Vec<usize> = (0..row_count).map(|row| lines(row).unwrap_or(1)).collect();
         let has_groups = label_count > 1
             && row_count > MAX_ROWS_WITHOUT_SPACE
             && (columns[0].column.cells.windows(2)).any(|pair| pair[0].text == pair[1].text);
         Panel {
             is_wrapped: (columns.iter()).any(|one| one.width < one.unwrapped_width),
-            has_tall_rows: 3 * row_lines.iter().filter(|lines| **lines > 1).count() >= row_count,
             has_groups,
             columns,
             label_count,
             line_width,
             headings,
-            row_lines,
-            heading_line_counts: OnceCell::new(),
+            row_count,
+            line_counts: OnceCell::new(),
         }
     }
 
@@ -276,7 +279,7 @@ impl<'a> Panel<'a> {
     }
 
     pub(super) fn has_space_above(&self, row: usize) -> bool {
-        self.has_tall_rows || self.begins_group(row)
+        self.line_counts().has_tall_rows || self.begins_group(row)
     }
 
     /// Returns the lines of the head and the rules.
@@ -287,21 +290,32 @@ impl<'a> Panel<'a> {
 
     /// Returns the lines of a row with its heading. The first row of a tabular repeats its heading.
     pub(super) fn lines_of_row(&self, row: usize, is_first: bool) -> f64 {
-        let counts = (self.heading_line_counts).get_or_init(|| self.count_heading_lines());
-        let heading = counts.get(row).copied();
+        let counts = self.line_counts();
+        let heading = counts.headings.get(row).copied();
         let heading = heading.filter(|_| is_first || self.headings.changes_at(row));
         let has_space = !is_first && self.has_space_above(row);
-        (heading.unwrap_or(0) + self.row_lines[row]) as f64 + if has_space { SPACE } else { 0.0 }
+        (heading.unwrap_or(0) + counts.rows[row]) as f64 + if has_space { SPACE } else { 0.0 }
     }
 
-    fn count_heading_lines(&self) -> Vec<usize> {
-        let equal = self.headings.by_row.chunk_by(|one, next| one == next);
-        let counts = equal.map(|rows| vec![self.heading_lines(&rows[0]).len(); rows.len()]);
-        counts.flatten().collect()
+    fn line_counts(&self) -> &LineCounts {
+        self.line_counts.get_or_init(|| {
+            let lines = |row| self.columns.iter().map(|one| one.line_count(row)).max();
+            let rows: Vec<usize> = (0..self.row_count)
+                .map(|row| lines(row).unwrap_or(1))
+                .collect();
+            let equal = self.headings.by_row.chunk_by(|one, next| one == next);
+            let headings =
+                equal.flat_map(|rows| vec![self.heading_lines(&rows[0]).len(); rows.len()]);
+            LineCounts {
+                has_tall_rows: 3 * rows.iter().filter(|lines| **lines > 1).count() >= rows.len(),
+                headings: headings.collect(),
+                rows,
+            }
+        })
     }
 
     pub(super) fn lines(&self) -> f64 {
-        let rows = (0..self.row_lines.len()).map(|row| self.lines_of_row(row, row == 0));
+        let rows = (0..self.row_count).map(|row| self.lines_of_row(row, row == 0));
         self.frame_lines() + rows.sum::<f64>()
     }
 }
