@@ -1,6 +1,6 @@
 //! Writes drawings as SVG, with classes for colours (`style`).
 
-use std::fmt::Write as _;
+use std::fmt::{self, Write as _};
 
 use super::canvas::WIDTH;
 use super::drawing::{Anchor, Drawing, Element, Label, Position, Shape, ShapeStyle, TENTHS};
@@ -52,13 +52,13 @@ pub(crate) fn svg(drawing: &Drawing, name: &str, title: &str, alt: &str) -> Stri
 }
 
 /// Formats a coordinate in pixels of the plot, for example `12.3`.
-fn px(tenths: i32) -> String {
+fn px(tenths: i32) -> impl fmt::Display {
     let sign = if tenths < 0 { "-" } else { "" };
     let (whole, tenths) = (tenths.unsigned_abs() / 10, tenths.unsigned_abs() % 10);
-    match tenths {
-        0 => format!("{sign}{whole}"),
-        _ => format!("{sign}{whole}.{tenths}"),
-    }
+    fmt::from_fn(move |f| match tenths {
+        0 => write!(f, "{sign}{whole}"),
+        _ => write!(f, "{sign}{whole}.{tenths}"),
+    })
 }
 
 fn format_decimal(value: f64) -> String {
@@ -67,8 +67,12 @@ fn format_decimal(value: f64) -> String {
 }
 
 fn points(path: &[Position]) -> String {
-    let points = path.iter().map(|(x, y)| format!("{},{}", px(*x), px(*y)));
-    points.collect::<Vec<_>>().join(" ")
+    let mut points = String::new();
+    for (x, y) in path {
+        let _ = write!(points, "{},{} ", px(*x), px(*y));
+    }
+    points.pop();
+    points
 }
 
 /// Returns the attributes of the rectangle between two corners.

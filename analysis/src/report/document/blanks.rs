@@ -34,18 +34,13 @@ impl Cell {
 impl Table {
     /// Returns the table without its blank rows and columns, or `None` if no row remains.
     pub(crate) fn without_blanks(mut self) -> Option<Table> {
-        let names = self.name_columns();
-        let columns = &self.columns;
-        let has_value = |row: &Vec<Cell>| {
-            let mut cells = columns.iter().zip(row).enumerate();
-            cells.any(|(at, (column, cell))| is_value(column, cell, at < names))
-        };
-        let has_failed = |row: &Vec<Cell>| row[..names].iter().any(Cell::is_marked);
-        self.rows.retain(|row| has_value(row) || has_failed(row));
+        let mut rows = std::mem::take(&mut self.rows);
+        rows.retain(|row| self.is_shown(row));
+        self.rows = rows;
         if self.is_empty() {
             return None;
         }
-        let has_only_failures = !self.rows.iter().any(has_value);
+        let has_only_failures = !self.rows.iter().any(|row| self.has_value(row));
         Some(self.without_columns(|column, cells| {
             let reports_failure = column.role == Role::Outcome
                 || (has_only_failures && column.kind == ColumnKind::Number);
@@ -56,7 +51,18 @@ impl Table {
 
     /// Whether readers see nothing of the table.
     pub(crate) fn is_blank(&self) -> bool {
-        self.clone().without_blanks().is_none()
+        !self.rows.iter().any(|row| self.is_shown(row))
+    }
+
+    /// Whether a row has a value, or reports a failure.
+    fn is_shown(&self, row: &[Cell]) -> bool {
+        self.has_value(row) || row[..self.name_columns()].iter().any(Cell::is_marked)
+    }
+
+    fn has_value(&self, row: &[Cell]) -> bool {
+        let names = self.name_columns();
+        let mut cells = self.columns.iter().zip(row).enumerate();
+        cells.any(|(at, (column, cell))| is_value(column, cell, at < names))
     }
 
     /// Returns the number of leading columns that name a row. In a table of texts alone, the first

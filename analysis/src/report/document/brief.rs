@@ -10,7 +10,7 @@ impl Table {
         let mut table = self.without_fixed_rate_intervals();
         table.preferred_rows.clear();
         table.keep_total_rows();
-        table.for_readers().without_columns(|column, cells| {
+        table.into_for_readers().without_columns(|column, cells| {
             let has_only_totals =
                 column.key == "op" && cells.iter().all(|cell| **cell == Cell::text(ALL));
             column.file_only || has_only_totals
@@ -46,8 +46,9 @@ impl Table {
         let is_total = |row: &&Vec<Cell>| row[op_column] == Cell::text(ALL);
         let kept = self.rows.chunk_by(same_configuration).flat_map(|rows| {
             let has_total = rows.iter().any(|row| is_total(&row));
-            rows.iter().filter(move |row| !has_total || is_total(row))
+            rows.iter().map(move |row| !has_total || is_total(&row))
         });
-        self.rows = kept.cloned().collect();
+        let mut kept = kept.collect::<Vec<bool>>().into_iter();
+        self.rows.retain(|_| kept.next() == Some(true));
     }
 }

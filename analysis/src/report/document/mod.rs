@@ -30,6 +30,8 @@ pub(crate) use titles::{
     EXPERIMENT_COLUMN, MICROBENCH_PREFIX, TableId, qualified, split_qualified,
 };
 
+use std::sync::Arc;
+
 use rayon::prelude::*;
 
 use crate::lists::grouped_by;
@@ -128,7 +130,8 @@ pub(crate) struct Figure {
     pub(crate) notes: Text,
     /// The short description of the experiment. The caption has it, and so do the plot's own files.
     pub(crate) set_up: String,
-    pub(crate) drawing: Drawing,
+    /// Outputs copy a figure, but never change its drawing.
+    pub(crate) drawing: Arc<Drawing>,
     /// The command that draws the same values, if there is one. Only pages print it.
     pub(crate) command: String,
 }
@@ -160,7 +163,7 @@ impl Figure {
             name: plot.name,
             title: plot.title,
             alt: plot.alt,
-            drawing: plot.drawing,
+            drawing: Arc::new(plot.drawing),
             command: String::new(),
         }
     }
@@ -187,7 +190,7 @@ impl Figure {
             title: self.title.clone(),
             alt: self.alt.clone(),
             caption: String::new(),
-            drawing: self.drawing.clone(),
+            drawing: Drawing::clone(&self.drawing),
         }
     }
 

@@ -550,7 +550,11 @@ impl Table {
 
     /// Returns the table without the columns that only programs read, and with labels in place of ids.
     pub(crate) fn for_readers(&self) -> Self {
-        let mut table = self.clone().without_columns(|column, _| column.data_only);
+        self.clone().into_for_readers()
+    }
+
+    pub(crate) fn into_for_readers(self) -> Self {
+        let mut table = self.without_columns(|column, _| column.data_only);
         let note = Text::parse(FEW_SAMPLES).on_marks();
         for row in &mut table.rows {
             for (column, cell) in table.columns.iter().zip(row) {

@@ -35,8 +35,14 @@ impl RowKeys {
             .map(|key| without_checksums(key))
             .collect();
         let both = keys.iter().zip(&stored_keys);
-        let in_ascii = both.map(|(key, stored)| distinct([normalized(key), normalized(stored)]));
-        let in_ascii: Vec<Vec<String>> = in_ascii.collect();
+        let spellings = |(key, stored)| {
+            distinct(
+                distinct([key, stored])
+                    .into_iter()
+                    .map(|key: &String| normalized(key)),
+            )
+        };
+        let in_ascii: Vec<Vec<String>> = both.map(spellings).collect();
         let mut rows_by_part: FxHashMap<String, Vec<usize>> = FxHashMap::default();
         for (row, spellings) in in_ascii.iter().enumerate() {
             for part in distinct(spellings.iter().flat_map(|key| parts(key))) {
@@ -217,9 +223,12 @@ pub(crate) fn normalized(key: &str) -> String {
     }
     let mut typed = String::with_capacity(key.len());
     for c in key.trim().chars() {
-        match IN_ASCII.iter().find(|(sign, _)| *sign == c) {
-            Some((_, ascii)) => typed.push_str(ascii),
-            None => typed.push(c),
+        if !c.is_ascii()
+            && let Some((_, ascii)) = IN_ASCII.iter().find(|(sign, _)| *sign == c)
+        {
+            typed.push_str(ascii);
+        } else {
+            typed.push(c);
         }
     }
     typed

@@ -202,7 +202,7 @@ mod tests {
             caption: Text::default(),
             set_up: String::new(),
             notes: Text::default(),
-            drawing: plot.drawing,
+            drawing: plot.drawing.into(),
             command: String::new(),
         }]);
         Document {

@@ -5,13 +5,12 @@ use crate::report::document::{Block, Document, Figure, Section, Text};
 /// Arranges a document for HTML and Markdown. A plot that repeats an earlier one is replaced by
 /// its file name.
 pub(super) fn arrange(document: &Document) -> Document {
-    let shown = document.without_blanks();
-    let figures = shown.figures();
-    let mut page = shown.clone();
-    for (section, original) in page.sections.iter_mut().zip(&shown.sections) {
+    let mut page = document.without_blanks();
+    let figures = copies(page.figures());
+    for section in &mut page.sections {
         if section.is_experiment {
             // An experiment shows its plots even if another has the same values.
-            let own = original.figures_within();
+            let own = copies(section.figures_within());
             for inner in &mut section.sections {
                 replace_repeated_plots(inner, &own);
             }
@@ -22,7 +21,11 @@ pub(super) fn arrange(document: &Document) -> Document {
     page.arranged()
 }
 
-fn replace_repeated_plots(section: &mut Section, figures: &[&Figure]) {
+fn copies(figures: Vec<&Figure>) -> Vec<Figure> {
+    figures.into_iter().cloned().collect()
+}
+
+fn replace_repeated_plots(section: &mut Section, figures: &[Figure]) {
     for block in &mut section.blocks {
         if let Block::Figure(figure) = block
             && let Some(first) = figures.iter().find(|other| have_same_values(figure, other))

@@ -386,14 +386,12 @@ fn texts_and_plots(
         let tex = |(kind, text): (&str, String)| {
             GeneratedFile::tex(&format!("{}-{kind}", section.name), &text)
         };
-        section
-            .floats
-            .pdfs()
-            .chain(texts.map(tex))
-            .collect::<Vec<_>>()
+        (section.floats.pdfs().collect(), texts.map(tex))
     };
-    let mut files: Vec<_> = sections.par_iter().flat_map_iter(of_section).collect();
+    let (plots, section_texts): (Vec<Vec<_>>, Vec<_>) = sections.par_iter().map(of_section).unzip();
+    let mut files: Vec<GeneratedFile> = plots.into_iter().flatten().collect();
     files.extend(texts.map(|(name, text)| GeneratedFile::tex(name, &text)));
+    files.extend(section_texts.into_iter().flatten());
     files
 }
 

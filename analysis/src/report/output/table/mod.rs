@@ -28,7 +28,7 @@ use crate::report::document::{Table, Text};
 /// notes, LaTeX for `\input`, and CSV.
 pub(crate) fn files(table: &Table) -> [(String, String); 3] {
     let name = |extension: &str| format!("{}.{extension}", table.name);
-    let shown = table.without_fixed_rate_intervals().for_readers();
+    let shown = table.without_fixed_rate_intervals().into_for_readers();
     [
         (name("md"), shown.markdown_with_conditions()),
         (name("tex"), shown.latex() + &table.key_comments),

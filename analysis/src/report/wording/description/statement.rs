@@ -18,6 +18,20 @@ use crate::report::context::Context;
 use crate::report::wording::phrases::share_of_sends;
 use crate::report::wording::{english, load, site, workload_keys};
 
+/// The settings that a description may state even if they are not notable.
+const STATED_WITH_DEFAULTS: [Setting; 10] = [
+    Setting::System,
+    Setting::Replicas,
+    Setting::Clients,
+    Setting::Rate,
+    Setting::MessageBytes,
+    Setting::Durability,
+    Setting::Consistency,
+    Setting::Mailbox,
+    Setting::Fault,
+    Setting::Elections,
+];
+
 /// Something that a description may state.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Property {
@@ -125,8 +139,8 @@ impl Statement {
     }
 }
 
-/// Returns each property with a statement for each group; `None` where it does not apply. `shown`
-/// has the keys that the output shows for each group.
+/// Returns each property that an output may have, with a statement for each group; `None` where it
+/// does not apply. `shown` has the keys that the output shows for each group.
 pub(super) fn all(
     context: &Context<'_>,
     groups: &[&Group<'_>],
@@ -155,7 +169,9 @@ pub(super) fn all(
         let each = configurations.iter().map(|one| one.statement(property));
         (property, each.collect())
     };
-    Property::all().into_iter().map(statements).collect()
+    let mut properties = Property::all();
+    properties.retain(|property| configurations.iter().any(|one| one.may_state(*property)));
+    properties.into_iter().map(statements).collect()
 }
 
 /// Returns for each group the keys whose values the output shows.
@@ -233,6 +249,16 @@ struct Configuration<'c> {
 }
 
 impl Configuration<'_> {
+    /// Whether its statement can be more than [`Prominence::Assumed`]. Most settings need no words.
+    fn may_state(&self, property: Property) -> bool {
+        property.setting().is_none_or(|setting| {
+            STATED_WITH_DEFAULTS.contains(&setting)
+                || self.places.is_some()
+                || self.notable.contains(&setting)
+                || self.scope.selected.contains(&Key::Of(setting))
+        })
+    }
+
     fn statement(&self, property: Property) -> Option<Statement> {
         let Configuration { context, group, .. } = *self;
         let row = group.config();
@@ -392,6 +418,7 @@ impl Configuration<'_> {
                 }
             },
             Setting::Consistency | Setting::Mailbox => (phrase, Prominence::Detail),
+            // ⚠ A setting with an arm above must be in `STATED_WITH_DEFAULTS`.
             _ => (phrase, Prominence::Assumed),
         }
     }

@@ -15,7 +15,7 @@ fn figure(name: &str) -> Block {
         caption: Text::parse("Sends per second, `write-heavy`, three trials each; medians."),
         notes: Text::default(),
         set_up: String::new(),
-        drawing: sweep::draw(&sweep::Sweep::default()).drawing,
+        drawing: sweep::draw(&sweep::Sweep::default()).drawing.into(),
         command: String::new(),
     })
 }

@@ -53,7 +53,7 @@ pub(super) struct Content {
     /// What readers see, without the symbols.
     pub(super) text: String,
     /// The width of the text, in sixths of a digit's width.
-    sixths: usize,
+    pub(super) sixths: usize,
     /// The text in LaTeX.
     pub(super) latex: String,
     /// The digits of a number that can be aligned at its decimal point.
@@ -180,13 +180,16 @@ impl Content {
     }
 
     /// Returns its words. One that is wider than `max_width` is broken.
-    pub(super) fn word_by_word(&self, max_width: usize) -> Vec<Content> {
+    pub(super) fn word_by_word(&self, max_width: usize) -> Vec<String> {
         let words = words(&self.text);
-        let pieces = words.iter().flat_map(|word| wrap(word, max_width));
-        self.divided_into(&pieces.collect::<Vec<_>>())
+        words
+            .iter()
+            .flat_map(|word| wrap(word, max_width))
+            .collect()
     }
 
-    fn divided_into(&self, lines: &[String]) -> Vec<Content> {
+    /// Returns these parts of its text. The last one has the symbols.
+    pub(super) fn divided_into(&self, lines: &[String]) -> Vec<Content> {
         let mut lines: Vec<Content> = lines
             .iter()
             .map(|line| Content::words(line, self.numbers))
@@ -223,7 +226,8 @@ fn width(text: &str) -> usize {
     sixths(text).div_ceil(6)
 }
 
-fn sixths(text: &str) -> usize {
+/// Returns the width in sixths of a digit's width.
+pub(super) fn sixths(text: &str) -> usize {
     let mut sixths = 0;
     for c in text.chars() {
         sixths += match c {

@@ -58,11 +58,18 @@ pub(in crate::report) fn escape(text: &str) -> String {
 /// Code gets a typewriter font, in which hyphens do not allow a line break.
 fn escape_with_breaks(text: &str, is_code: bool) -> String {
     let text = one_line(text);
-    let mut latex = String::new();
+    let mut latex = String::with_capacity(text.len());
     let mut chars_since_break = 0;
     let mut previous = None;
     let mut chars = text.chars().peekable();
     while let Some(c) = chars.next() {
+        // Most characters need none of the rules below.
+        if matches!(c, 'a'..='z' | 'A'..='Z' | '0'..='9') && chars_since_break + 1 < MAX_UNBROKEN {
+            latex.push(c);
+            chars_since_break += 1;
+            previous = Some(c);
+            continue;
+        }
         // Repeated characters would become a dash or a quotation mark.
         if previous == Some(c) && matches!(c, '-' | '\'' | ',') {
             latex.push_str("{}");

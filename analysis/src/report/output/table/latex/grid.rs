@@ -1,5 +1,7 @@
 //! Arranges a table's cells in columns with headings: upright, or with its metrics in the rows.
 
+use std::iter::repeat_n;
+
 use super::content::{Content, Numbers, widest};
 use crate::report::document::{Cell, Column, ColumnKind, Role, Table};
 
@@ -26,6 +28,7 @@ pub(super) struct Grid {
     pub(super) row_count: usize,
 }
 
+#[derive(Clone)]
 pub(super) struct GridColumn {
     /// The whole heading with its unit, on one line.
     pub(super) title: Content,
@@ -49,9 +52,10 @@ struct Measure {
 }
 
 impl Grid {
-    pub(super) fn upright(table: &Table, position: IntervalPosition) -> Grid {
+    /// Returns a grid for each of the `positions`.
+    pub(super) fn upright(table: &Table, positions: &[IntervalPosition]) -> Vec<Grid> {
         let labels = (0..label_count(table)).map(|at| own_column(table, at));
-        let mut values = Vec::new();
+        let mut columns = Vec::new();
         let measures = measures(table);
         let group = |measure: &Measure| table.columns[measure.value].group.as_ref();
         let share_heading = |one: &Measure, next: &Measure| {
@@ -61,13 +65,22 @@ impl Grid {
         for neighbours in measures.chunk_by(share_heading) {
             for (measure, column) in neighbours.iter().zip(spanned_columns(table, neighbours)) {
                 let intervals = measure.interval.map(|at| contents(table, at));
-                values.extend(column.with_intervals(intervals, position, table));
+                columns.push((column, intervals));
             }
         }
-        if table.has_metric_rows {
-            values.iter_mut().for_each(GridColumn::centre);
-        }
-        Grid::new(labels.collect(), values, table.rows.len())
+        let grid =
+            |((labels, columns), position): ((_, Vec<(GridColumn, _)>), &IntervalPosition)| {
+                let mut values = Vec::new();
+                for (column, intervals) in columns {
+                    values.extend(column.with_intervals(intervals, *position, table));
+                }
+                if table.has_metric_rows {
+                    values.iter_mut().for_each(GridColumn::centre);
+                }
+                Grid::new(labels, values, table.rows.len())
+            };
+        let copies = repeat_n((labels.collect(), columns), positions.len());
+        copies.zip(positions).map(grid).collect()
     }
 
     /// Returns a row for each column of values. The cells that named the rows become the headings.
@@ -255,8 +268,10 @@ fn measures(table: &Table) -> Vec<Measure> {
 }
 
 fn contents(table: &Table, at: usize) -> Vec<Content> {
-    let cells = table.rows.iter().map(|row| content(table, row, at));
-    cells.collect()
+    let equal = table.rows.chunk_by(|one, next| one[at] == next[at]);
+    equal
+        .flat_map(|rows| repeat_n(content(table, &rows[0], at), rows.len()))
+        .collect()
 }
 
 fn content(table: &Table, row: &[Cell], at: usize) -> Content {

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use super::content::{Content, widest};
 use super::grid::GridColumn;
-use super::row_headings::{self, RowHeadings};
+use super::row_headings::{Lines, RowHeadings};
 use crate::report::document::ColumnKind;
 
 /// The characters between two columns.
@@ -243,9 +243,9 @@ impl<'a> Panel<'a> {
     }
 
     /// Breaks the parts of a line above rows.
-    pub(super) fn heading_lines(&self, parts: &[Content]) -> Vec<Content> {
+    pub(super) fn heading_lines<'p>(&self, parts: &'p [Content]) -> Lines<'p> {
         let width = self.width().clamp(MIN_ROW_HEADING_WIDTH, self.line_width);
-        row_headings::lines(parts, width)
+        Lines::new(parts, width)
     }
 
     /// Returns the number of lines of the columns' own headings, and the index of the line that has
@@ -285,7 +285,7 @@ impl<'a> Panel<'a> {
     /// Returns the lines of the head and the rules.
     pub(super) fn frame_lines(&self) -> f64 {
         let legend = self.heading_lines(&self.headings.legend);
-        (self.head_lines().0 + legend.len()) as f64 + RULES
+        (self.head_lines().0 + legend.count()) as f64 + RULES
     }
 
     /// Returns the lines of a row with its heading. The first row of a tabular repeats its heading.
@@ -305,7 +305,7 @@ impl<'a> Panel<'a> {
                 .collect();
             let equal = self.headings.by_row.chunk_by(|one, next| one == next);
             let headings =
-                equal.flat_map(|rows| vec![self.heading_lines(&rows[0]).len(); rows.len()]);
+                equal.flat_map(|rows| vec![self.heading_lines(&rows[0]).count(); rows.len()]);
             LineCounts {
                 has_tall_rows: 3 * rows.iter().filter(|lines| **lines > 1).count() >= rows.len(),
                 headings: headings.collect(),

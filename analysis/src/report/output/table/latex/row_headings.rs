@@ -1,12 +1,17 @@
 //! Turns the labels of rows into lines above these rows, where they need no column.
 
-use super::content::Content;
+use std::iter::zip;
+
+use super::content::{Content, sixths};
 use super::grid::GridColumn;
 use crate::lists::grouped_by;
 use crate::report::document::UNKNOWN;
 
 /// A line with more labels names only those that differ from the most common value.
 const MAX_LISTED_LABELS: usize = 4;
+
+/// Separates the parts of a heading.
+const PART_END: &str = ";";
 
 /// Each heading is a list of parts.
 #[derive(Default)]
@@ -83,26 +88,70 @@ fn or_dash(parts: Vec<Content>) -> Vec<Content> {
     parts
 }
 
-/// Joins the parts of a heading to lines of at most `max_width`. A short part is not broken.
-pub(super) fn lines(parts: &[Content], max_width: usize) -> Vec<Content> {
-    let mut lines: Vec<Content> = Vec::new();
-    for (nth, part) in parts.iter().enumerate() {
-        let mut pieces = if part.width() > max_width / 2 {
-            part.word_by_word(max_width)
-        } else {
-            vec![part.clone()]
-        };
-        if let Some(last) = pieces.last_mut().filter(|_| nth + 1 < parts.len()) {
-            *last = last.then(";", &Content::default());
+/// The parts of a heading, broken into lines. A short part is not broken. Lines are counted far more
+/// often than they are written, so it has no LaTeX yet.
+pub(super) struct Lines<'a> {
+    parts: &'a [Content],
+    /// The words of each part that may be broken.
+    words: Vec<Option<Vec<String>>>,
+    /// For each word or whole part, whether it begins a line.
+    begins_line: Vec<bool>,
+}
+
+impl<'a> Lines<'a> {
+    pub(super) fn new(parts: &'a [Content], max_width: usize) -> Self {
+        let is_long = |part: &Content| part.width() > max_width / 2;
+        let words = |part: &Content| is_long(part).then(|| part.word_by_word(max_width));
+        let words: Vec<Option<Vec<String>>> = parts.iter().map(words).collect();
+        let width = |(sixths, symbol_count): (usize, usize)| sixths.div_ceil(6) + symbol_count;
+        let mut begins_line = Vec::new();
+        let mut line = None;
+        for (nth, (part, words)) in zip(parts, &words).enumerate() {
+            let mut pieces = match words {
+                Some(words) => words.iter().map(|word| (sixths(word), 0)).collect(),
+                None => vec![(part.sixths, 0)],
+            };
+            match pieces.last_mut() {
+                Some((last, _)) if nth + 1 < parts.len() => *last += sixths(PART_END),
+                Some((_, symbol_count)) => *symbol_count = part.symbol_count,
+                None => {}
+            }
+            for piece in pieces {
+                let continued = line.filter(|line| width(*line) + width(piece) < max_width);
+                let before = continued.map_or(0, |(line, _)| line + sixths(" "));
+                begins_line.push(continued.is_none());
+                line = Some((before + piece.0, piece.1));
+            }
         }
-        for piece in pieces {
+        Lines {
+            parts,
+            words,
+            begins_line,
+        }
+    }
+
+    pub(super) fn count(&self) -> usize {
+        self.begins_line.iter().filter(|begins| **begins).count()
+    }
+
+    pub(super) fn contents(&self) -> Vec<Content> {
+        let mut pieces: Vec<Content> = Vec::new();
+        for (part, words) in zip(self.parts, &self.words) {
+            if let Some(last) = pieces.last_mut() {
+                *last = last.then(PART_END, &Content::default());
+            }
+            match words {
+                Some(words) => pieces.extend(part.divided_into(words)),
+                None => pieces.push(part.clone()),
+            }
+        }
+        let mut lines: Vec<Content> = Vec::new();
+        for (piece, begins_line) in zip(pieces, &self.begins_line) {
             match lines.last_mut() {
-                Some(line) if line.width() + piece.width() < max_width => {
-                    *line = line.then(" ", &piece);
-                }
+                Some(line) if !begins_line => *line = line.then(" ", &piece),
                 _ => lines.push(piece),
             }
         }
+        lines
     }
-    lines
 }

@@ -62,9 +62,8 @@ impl Grids {
             1 => &[Beside, Below],
             _ => &[Below, Beside],
         };
-        let upright = positions.iter().map(|at| Grid::upright(table, *at));
         Grids {
-            upright: upright.collect(),
+            upright: Grid::upright(table, positions),
             transposed: match table.rows.len() {
                 _ if table.has_metric_rows => None,
                 1 => Some(Grid::transposed(table, Beside)),

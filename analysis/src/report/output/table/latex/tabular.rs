@@ -177,7 +177,12 @@ fn across(panel: &Panel<'_>, parts: &[Content]) -> String {
             content.with_symbols()
         )
     };
-    panel.heading_lines(parts).iter().map(italic).collect()
+    panel
+        .heading_lines(parts)
+        .contents()
+        .iter()
+        .map(italic)
+        .collect()
 }
 
 fn braced(latex: &str) -> String {
