@@ -432,7 +432,7 @@ fn quantities_are_side_by_side() {
     let plot = sweep::draw(&latency_replicas_input());
     for axis in ["p50", "p99"] {
         let axis = format!(">{axis} latency (ms)</text>");
-        assert!(plot.svg().contains(&axis), "{}", plot.svg);
+        assert!(plot.svg().contains(&axis), "{}", plot.svg());
     }
     assert!(
         plot.alt

@@ -146,7 +146,8 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
         (combined, markdown)
     };
     let terminals = (&contexts, &own_reports).into_par_iter();
-    let terminals = terminals.map(|(context, report)| OwnTerminal::new(context, report));
+    let terminals =
+        terminals.map(|(context, report)| OwnTerminal::new(context, report, of_several.is_none()));
     let (values, ((combined, markdown), terminals)) = rayon::join(
         || values::file(of_several.as_ref().unwrap_or(&contexts[0]), &values, &keyed),
         || rayon::join(combine, || terminals.collect::<Vec<_>>()),

@@ -96,9 +96,9 @@ pub(crate) struct OwnTerminal {
 }
 
 impl OwnTerminal {
-    pub(crate) fn new(context: &Context<'_>, report: &OwnReport) -> OwnTerminal {
+    pub(crate) fn new(context: &Context<'_>, report: &OwnReport, is_alone: bool) -> OwnTerminal {
         OwnTerminal {
-            layout: Layout::new(context, &report.summary, &report.document),
+            layout: Layout::new(context, &report.summary, &report.document, is_alone),
             details: terminal::terminal(context, &report.document),
         }
     }

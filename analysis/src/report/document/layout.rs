@@ -18,11 +18,10 @@ pub(crate) const OPEN_PLOTS: usize = 2;
 
 impl Document {
     /// Returns the document as its pages show it. Its tables must be brief already.
-    pub(crate) fn arranged(&self) -> Document {
-        let mut page = self.clone();
-        page.lead = lead(take(&mut page.lead));
-        page.sections.iter_mut().for_each(arrange);
-        page
+    pub(crate) fn arranged(mut self) -> Document {
+        self.lead = lead(take(&mut self.lead));
+        self.sections.iter_mut().for_each(arrange);
+        self
     }
 }
 

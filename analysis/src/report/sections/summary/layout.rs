@@ -104,18 +104,27 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
-    pub(crate) fn new(context: &Context<'_>, summary: &Summary, document: &Document) -> Self {
+    /// Beside other experiments, only the main table and the facts are printed. So the secondary tables
+    /// and the headlines are made only for an experiment that `is_alone`.
+    pub(crate) fn new(
+        context: &Context<'_>,
+        summary: &Summary,
+        document: &Document,
+        is_alone: bool,
+    ) -> Self {
         let mut headlines = Vec::new();
-        let mut results = None;
         let mut tables = Vec::new();
         let mut omitted_table_warnings = Vec::new();
-        if context.is_sweep() {
-            results = document.table(TableId::Results).map(with_leading_interval);
+        let results = document
+            .table(TableId::Results)
+            .filter(|_| context.is_sweep());
+        let mut results = results.map(with_leading_interval);
+        if is_alone && context.is_sweep() {
             tables.extend(document.table(TableId::Saturation).cloned());
             tables.push(sweep::effects::short_table(context));
             tables.extend(document.table(TableId::Maintenance).map(Table::brief));
             tables.retain(|table| !table.is_empty());
-        } else {
+        } else if is_alone {
             let all_headlines = topics::headlines(context);
             let questions = distinct(all_headlines.iter().map(|headline| headline.question));
             tables.par_extend(

@@ -37,14 +37,18 @@ impl Numbers {
         let is_in_number = |&[before, sign, after]: &[u8; 3]| {
             before.is_ascii_digit() && signs.contains(&sign) && after.is_ascii_digit()
         };
-        let latex = |word: &String| {
+        let latex = |word: &str| {
             if word.as_bytes().array_windows().any(is_in_number) {
                 converted(word)
             } else {
                 escape(word)
             }
         };
-        words(text).iter().map(latex).collect::<Vec<_>>().join(" ")
+        words(text)
+            .into_iter()
+            .map(latex)
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 }
 
@@ -86,6 +90,7 @@ impl Content {
             _ => None,
         };
         let text = match value {
+            Cell::Number(number) if digits.is_some() => number.to_string(),
             Cell::Number(number) => number_text(number),
             Cell::Interval(low, high) => {
                 let separator = if low.value < 0.0 { " to " } else { "–" };
@@ -98,13 +103,14 @@ impl Content {
             (Cell::Text(_) | Cell::System(..), None) => (latex_cell::latex(&value), Numbers::None),
             _ => (latex_cell::latex(&value), Numbers::All),
         };
+        let symbols = cell.symbols();
         Content {
             sixths: sixths(&text),
             text,
             latex,
             digits,
-            symbols: notes::symbols(cell),
-            symbol_count: cell.symbols().len(),
+            symbols: notes::superscript(&symbols),
+            symbol_count: symbols.len(),
             numbers,
             is_value: matches!(value, Cell::Number(_) | Cell::Interval(..)),
         }
@@ -181,11 +187,15 @@ impl Content {
 
     /// Returns its words. One that is wider than `max_width` is broken.
     pub(super) fn word_by_word(&self, max_width: usize) -> Vec<String> {
-        let words = words(&self.text);
-        words
-            .iter()
-            .flat_map(|word| wrap(word, max_width))
-            .collect()
+        let mut pieces = Vec::new();
+        for word in words(&self.text) {
+            if width(word) <= max_width {
+                pieces.push(word.trim_end().to_owned());
+            } else {
+                pieces.extend(wrap(word, max_width));
+            }
+        }
+        pieces
     }
 
     /// Returns these parts of its text. The last one has the symbols.
@@ -244,18 +254,23 @@ pub(super) fn sixths(text: &str) -> usize {
 }
 
 /// Splits a text at its spaces, except before a percent sign and within a short parenthesis.
-fn words(text: &str) -> Vec<String> {
-    let mut words: Vec<String> = Vec::new();
+fn words(text: &str) -> Vec<&str> {
+    let mut words: Vec<&str> = Vec::new();
+    let mut start = 0;
     for word in text.split(' ') {
         let is_open = |last: &str| {
-            last.starts_with('(')
+            matches!(last.as_bytes(), [b'(', ..])
                 && !last.contains(')')
                 && width(last) + width(word) < MAX_UNBROKEN_PARENTHESIS
         };
+        let end = start + word.len();
         match words.last_mut() {
-            Some(last) if word.starts_with('%') || is_open(last) => *last += &format!(" {word}"),
-            _ => words.push(word.to_owned()),
+            Some(last) if matches!(word.as_bytes(), [b'%', ..]) || is_open(last) => {
+                *last = &text[start - 1 - last.len()..end];
+            }
+            _ => words.push(word),
         }
+        start = end + 1;
     }
     words
 }
@@ -266,7 +281,7 @@ fn wrap(text: &str, max_width: usize) -> Vec<String> {
     let mut line = String::new();
     let mut line_sixths = 0;
     for word in words(text) {
-        for piece in pieces(&word, max_width) {
+        for piece in pieces(word, max_width) {
             let piece_sixths = sixths(piece);
             if !line.is_empty() && line_sixths + piece_sixths > 6 * max_width {
                 lines.push(line.trim_end().to_owned());

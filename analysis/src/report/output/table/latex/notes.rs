@@ -3,7 +3,7 @@
 use super::escape::marked_up;
 use super::macro_name;
 use crate::prose::{join_non_empty, text_if};
-use crate::report::document::{Cell, ShortNotes, Table, Text};
+use crate::report::document::{ShortNotes, Table, Text};
 
 /// The notes of a table.
 pub(super) struct Notes {
@@ -78,13 +78,8 @@ fn prose(text: &Text) -> String {
     marked_up(text.clone().unmarked().spans())
 }
 
-/// Returns the symbols of a cell's marks. They follow its value.
-pub(super) fn symbols(cell: &Cell) -> String {
-    superscript(&cell.symbols())
-}
-
 /// The signs come from the math fonts, because those of the text are bitmaps without cm-super.
-fn superscript(symbols: &[char]) -> String {
+pub(super) fn superscript(symbols: &[char]) -> String {
     let command = |symbol: &char| match symbol {
         '†' => "\\dagger".to_owned(),
         '‡' => "\\ddagger".to_owned(),

@@ -314,6 +314,12 @@ impl<'a> Panel<'a> {
         })
     }
 
+    /// Returns a lower bound of [`Self::lines`] that needs no text to be wrapped.
+    pub(super) fn min_lines(&self) -> f64 {
+        let headings = (0..self.row_count).filter(|row| self.headings.changes_at(*row));
+        (self.row_count + headings.count()) as f64
+    }
+
     pub(super) fn lines(&self) -> f64 {
         let rows = (0..self.row_count).map(|row| self.lines_of_row(row, row == 0));
         self.frame_lines() + rows.sum::<f64>()

@@ -10,7 +10,7 @@
 //! In each shape, text wraps as far as necessary. If that is not enough, the columns are split into
 //! panels, which repeat the labels.
 
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
 use std::rc::Rc;
 
 use super::floats::MAX_LINES;
@@ -136,18 +136,21 @@ impl<'a> Shape<'a> {
         }
     }
 
-    fn is_better_than(&self, other: &Shape<'_>) -> bool {
+    fn is_better_than(&self, other: &Shape<'a>) -> bool {
         let excess = |shape: &Shape<'_>| shape.panels.iter().map(Panel::excess).max().unwrap_or(0);
-        (excess(self).cmp(&excess(other)))
-            .then(self.panels.len().cmp(&other.panels.len()))
-            .then_with(|| self.weighted_lines().total_cmp(&other.weighted_lines()))
-            .is_lt()
+        match (excess(self), self.panels.len()).cmp(&(excess(other), other.panels.len())) {
+            Ordering::Equal => {
+                let limit = other.weighted(Panel::lines);
+                self.weighted(Panel::min_lines) < limit && self.weighted(Panel::lines) < limit
+            }
+            order => order.is_lt(),
+        }
     }
 
-    fn weighted_lines(&self) -> f64 {
-        let weighted_lines = |panel: &Panel<'_>| match panel.headings.by_row[..] {
-            [] => panel.lines(),
-            _ => panel.lines() * ROW_HEADING_COST,
+    fn weighted(&self, lines: fn(&Panel<'a>) -> f64) -> f64 {
+        let weighted_lines = |panel: &Panel<'a>| match panel.headings.by_row[..] {
+            [] => lines(panel),
+            _ => lines(panel) * ROW_HEADING_COST,
         };
         self.panels.iter().map(weighted_lines).sum()
     }
