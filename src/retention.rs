@@ -14,7 +14,7 @@ pub(crate) struct RetentionArgs {
     retain_messages: Option<u64>,
     /// Drop old messages, and keep at least this many bytes of the log [default: keep all].
     ///
-    /// A replica deletes whole log segments, so it needs disk space for two more (see --segment-bytes).
+    /// A replica deletes whole log segments, so it needs disk space for two more. Only `telegraft node` can change their size.
     #[arg(long, value_name = "BYTES", value_parser = parse_bytes)]
     retain_bytes: Option<u64>,
 }
