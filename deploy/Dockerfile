@@ -3,7 +3,8 @@ FROM rust:1-trixie AS build
 WORKDIR /source
 # The copy includes `.git`, from which the build takes the revision for its reports. The final image has only the program.
 COPY . .
-RUN cargo install --locked --path . --root /installed
+# Optimises all crates, as in the release archives. Nobody waits for this build.
+RUN RUSTFLAGS='-C opt-level=2' cargo install --locked --path . --root /installed
 
 # `--hosts` needs a shell in the image.
 FROM debian:trixie-slim

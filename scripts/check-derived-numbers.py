@@ -41,16 +41,16 @@ TESTED_ELSEWHERE = {
         "systems": "ops_per_s p50_ms p99_ms ops_per_s_ratio",
     },
     "analysis/tests/sweeps/findings.rs": {"effects": "ratio"},
-    "tests/processes/fault_metrics.rs": {
+    "tests/processes/faults/fault_metrics.rs": {
         "metrics": "failover catch-up",
         "failover": "failover_ms new_leader_ms",
         "faults": "catch_up_ms",
     },
-    "tests/processes/fault_tables.rs": {
+    "tests/processes/faults/fault_tables.rs": {
         "faults": "outage_ms gap_ms new_leader_ms",
         "phases": "length_s ops_per_s p50_ms p99_ms",
     },
-    "tests/processes/elections.rs": {
+    "tests/processes/faults/elections.rs": {
         "metrics": "election-time",
         "elections": "elections p50_ms p99_ms mean_ms min_ms max_ms terms first_write_p50_ms unended limit_ms "
         "uncertainty_ms",

@@ -38,8 +38,8 @@ Exit codes:
   2  invalid arguments
   4  --fail-on-regression found a regression
 
-docs/reference/compare.md explains the columns, the tests and build checks, and
-docs/reference/json.md the JSON.";
+docs/guide/3-numbers.md explains the verdicts, docs/reference/compare.md the
+tests and build checks, and docs/reference/json.md the JSON.";
 
 /// Compare results, and test the differences for significance.
 ///

@@ -12,7 +12,17 @@ env:
   RUSTUP_TOOLCHAIN: 1.100.1
 
 jobs:
-  # The tests, some of which depend on timing.
+  # The tests that start replicas or measure time.
+  processes:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
+      - uses: Swatinem/rust-cache@v2
+      - run: .ci/run idle processes
+
+  # All other tests.
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -20,7 +30,7 @@ jobs:
       - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
-      - run: .ci/run idle test
+      - run: .ci/run test
 
   # The checks that do not depend on timing.
   check:
@@ -65,9 +75,9 @@ jobs:
           path: telegraft-*.tar.gz*
           if-no-files-found: error
 
-  # It does not wait for `test`, whose timing tests can fail on a shared runner. CONTRIBUTING.md has the checks before a tag.
+  # It does not wait for `processes`, whose timing tests can fail on a shared runner. CONTRIBUTING.md has the checks before a tag.
   release:
-    needs: [archive, check]
+    needs: [archive, check, test]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:

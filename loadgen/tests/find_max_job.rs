@@ -214,8 +214,8 @@ async fn search_known_capacity() -> SearchResult {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: CI runs it"]
-async fn three_searches_find_a_known_capacity() {
+#[ignore = "needs idle CPUs: CI runs it"]
+async fn when_idle_three_searches_find_a_known_capacity() {
     // The searches run concurrently, each with its own server: a probe takes time, but little CPU.
     let outcomes = tokio::join!(
         search_known_capacity(),

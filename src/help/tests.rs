@@ -144,6 +144,46 @@ fn the_commands_in_the_documentation_are_valid() {
     assert!(valid > 0, "the pages have examples");
 }
 
+/// Counts as `wc -w` does.
+fn words_in(pages: &[PathBuf]) -> usize {
+    let texts = pages
+        .iter()
+        .map(|page| fs::read_to_string(page).expect("a page is text"));
+    texts.map(|text| text.split_whitespace().count()).sum()
+}
+
+#[test]
+fn the_readme_and_the_guide_are_one_short_path() {
+    let project = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let mut path = vec![project.join("README.md")];
+    path.extend(pages_below(&project.join("docs/guide")));
+    assert_eq!(path.len(), 6, "{path:?}");
+    for [page, next] in path.array_windows() {
+        let text = fs::read_to_string(page).expect("a page is text");
+        let link = format!("{})", next.file_name().expect("a file").display());
+        assert!(text.contains(&link), "{} lacks {link}", page.display());
+    }
+    let words = words_in(&path);
+    assert!(words <= 8_500, "{words} words");
+}
+
+/// `report --write-up` renews the marked ratio, but not its inverse or the versions.
+#[test]
+fn the_readme_agrees_with_the_included_comparison() {
+    let readme = include_str!("../../README.md");
+    let between = |text: &'static str, start: &str, end: &str| {
+        let (_, rest) = text.split_once(start).expect(start);
+        rest.split_once(end).expect(end).0
+    };
+    let ratio = between(readme, "etcd x3, 64 clients/ops_per_s_ratio -->", "<");
+    let times = 1.0 / ratio.parse::<f64>().expect("a number");
+    assert!(readme.contains(&format!("{times:.1} times as fast as etcd")));
+    let report = include_str!("../../results/peers/report.md");
+    for version in between(report, "Versions: ", ".\n").split(" and ") {
+        assert!(readme.to_lowercase().contains(version), "{version}");
+    }
+}
+
 /// Returns the anchor that GitHub gives a heading.
 fn anchor(heading: &str) -> String {
     let text = heading.trim_start_matches('#').trim().to_lowercase();

@@ -138,6 +138,13 @@ pub(crate) async fn run(arguments: &[&str]) -> Ended {
     Running::start(&mut telegraft(arguments)).ended().await
 }
 
+/// Runs `telegraft` in a directory until it ends. Spaces separate the arguments.
+pub(crate) async fn run_in(dir: &Path, arguments: &str) -> Ended {
+    let arguments: Vec<&str> = arguments.split_whitespace().collect();
+    let mut command = telegraft(&arguments);
+    Running::start(command.current_dir(dir)).ended().await
+}
+
 /// Writes a file and returns its path as an argument.
 pub(crate) fn file(dir: &Path, name: &str, text: &str) -> String {
     let path = dir.join(name);

@@ -442,6 +442,20 @@ fn listener_timeout() {
 }
 
 #[test]
+fn listeners_wait_for_a_paused_replica_and_not_for_a_killed_one() {
+    let dir = tempfile::tempdir().unwrap();
+    for (name, scenario, has_waited) in [("pause", PAUSE, true), ("kill", PROMPT_KILL, false)] {
+        let results = results(dir.path().join(name), 3, scenario);
+        (LISTENER_TIMEOUT.edit)(&results);
+        let table = saved_table(&query(&results), LISTENER_TIMEOUT.metric);
+        let draft = crate::default_draft(&[results]).unwrap();
+        for text in [&table, &draft.report().markdown] {
+            assert_eq!(LISTENER_TIMEOUT.is_in(text), has_waited, "{text}");
+        }
+    }
+}
+
+#[test]
 fn old_join_times() {
     OLD_JOIN_TIMES.check();
 }
