@@ -12,6 +12,7 @@ import asyncio
 import csv
 import json
 import math
+import re
 import subprocess
 import sys
 import tempfile
@@ -136,6 +137,9 @@ def near(value: float, tolerance: float = TOLERANCE) -> Between:
 
 
 def is_right(shown: object, truth: Truth) -> bool:
+    # A high CPU steal has a mark, and must be right all the same.
+    if isinstance(shown, str) and (marked := re.fullmatch(r"⚠ ([\d.]+)", shown)):
+        shown = float(marked[1])
     if isinstance(truth, Between):
         return isinstance(shown, int | float) and truth.low <= shown <= truth.high
     return shown in truth if isinstance(truth, set) else bool(shown == truth)

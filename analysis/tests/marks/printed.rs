@@ -239,3 +239,19 @@ fn note_replaces_the_trials_and_marks_replaces_the_set_up_and_the_warnings() {
         assert_eq!(words.map(|word| text.contains(word)), expected, "{text}");
     }
 }
+
+#[test]
+fn a_long_set_up_keeps_no_rule_without_its_exceptions() {
+    let exam = Path::new(env!("CARGO_MANIFEST_DIR")).join("../results/exam");
+    let out = tempfile::tempdir().unwrap();
+    let draft = crate::default_draft(&[exam]).unwrap();
+    draft.write(out.path()).unwrap();
+    let whole = fs::read_to_string(out.path().join("tables/summary.tex")).unwrap();
+    let printed = without_comments(&whole);
+    for words in ["64 clients", "2,048 clients", "1 client", "Omitted: "] {
+        assert!(printed.contains(words), "{words}: {printed}");
+    }
+    for words in ["128-byte", "90-byte"] {
+        assert!(whole.contains(words) && !printed.contains(words), "{words}");
+    }
+}

@@ -283,10 +283,12 @@ pub(super) fn figure_float(name: &str, path: &str, figure: &Figure) -> String {
     }
     // A stress run has three rows for each replica.
     let is_stress = figure.name.starts_with("stress-");
-    let width = if is_stress { 0.72 } else { 0.62 };
+    let share = if is_stress { 0.72 } else { 0.62 };
+    // In two columns, a plot is legible only if it fills its column.
     format!(
         "\\begin{{figure}}[htbp]\n\\centering\\ifdefined\\TelegraftPaths\\TelegraftPaths\\fi\n\
-         \\includegraphics[width={width}\\linewidth,height=0.58\\textheight,keepaspectratio]{{{path}.pdf}}\n\
+         \\edef\\PlotShare{{\\ifdim\\columnwidth\\string<\\textwidth 1\\else {share}\\fi}}%\n\
+         \\includegraphics[width=\\PlotShare\\linewidth,height=0.58\\textheight,keepaspectratio]{{{path}.pdf}}\n\
          \\caption{{{}. {}}}\n\\label{{fig:{name}}}\n\\end{{figure}}\n",
         escape::escape(&figure.title),
         escape::marked_up(figure.whole_caption().spans())

@@ -23,6 +23,11 @@ pub(crate) struct Hidden {
 }
 
 impl Hidden {
+    /// For example `18 configurations`.
+    pub(crate) fn amount(&self) -> String {
+        counted(self.names.len(), "configuration")
+    }
+
     /// Returns `None` if the summary uses every configuration.
     pub(crate) fn find(context: &Context<'_>) -> Option<Self> {
         let shown = summary::groups(context);
@@ -47,7 +52,7 @@ impl Hidden {
 /// For example `1 configuration (chat on telegraft ×5) differing in clients`.
 impl fmt::Display for Hidden {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&counted(self.names.len(), "configuration"))?;
+        f.write_str(&self.amount())?;
         if self.names.len() <= MAX_NAMED {
             write!(f, " ({})", self.names.join("; "))?;
         }

@@ -120,6 +120,7 @@ pub(super) fn short_form(context: &Context<'_>, rows: &[Row]) -> Text {
         observed_fsync(&groups).map(|observed| format!("Fsync {observed}.")),
         generator_delay(&groups).map(|delay| capitalized(&delay) + "."),
         warnings::few_invalid(context).map(|runs| format!("Left out: {runs}.")),
+        hidden(context).map(|hidden| format!("Omitted: {}.", hidden.amount())),
         backlog::note(context),
     ]);
     let mut printed = vec![set_up];
@@ -139,8 +140,7 @@ pub(super) fn short_form(context: &Context<'_>, rows: &[Row]) -> Text {
 pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     let (groups, columns) = groups_and_columns(context, rows);
     let load = description(context, &groups, columns).for_summary();
-    let hidden = Hidden::find(context).filter(|_| !context.is_sweep());
-    let hidden = hidden.map(|hidden| format!("{hidden}; see the full report"));
+    let hidden = hidden(context).map(|hidden| format!("{hidden}; see the full report"));
     let has_delivery = rows.iter().any(|row| row.delivery_p50 != LatencyUs::None);
     let left_out = [warnings::few_invalid(context), hidden];
     let unused = &context.data.unused;
@@ -174,6 +174,11 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     ];
     let fact = |(label, text): (Label, Option<String>)| Some(Fact { label, text: text? });
     all.into_iter().filter_map(fact).collect()
+}
+
+/// A sweep's table has every configuration.
+fn hidden(context: &Context<'_>) -> Option<Hidden> {
+    Hidden::find(context).filter(|_| !context.is_sweep())
 }
 
 /// Joins the parts of a fact. Returns `None` without any.

@@ -58,11 +58,12 @@ impl Item {
         self.is_essential() || (self.prominence == Prominence::Notable && is_condition)
     }
 
-    /// Whether the item is a part of the load that only some workloads have.
+    /// Whether the item is a part of the load for which a workload's name can stand. Clients are no
+    /// such part, because they decide a closed loop's throughput.
     fn is_own_load(&self) -> bool {
         matches!(self.extent, Extent::Workloads(_))
             && !self.is_qualifier()
-            && self.property != Property::Replay
+            && ![Property::Replay, Property::of(Setting::Clients)].contains(&self.property)
     }
 
     /// Whether a sentence that names these keys already says what the item says.
@@ -93,11 +94,15 @@ impl Description {
         let notable = self.items.iter().cloned();
         let notable = notable.filter(|item| item.prominence == Prominence::Notable);
         let (own_loads, mut items): (Vec<Item>, Vec<Item>) = notable.partition(Item::is_own_load);
-        if whole.chars().count() <= MAX_PRINTED_CHARS || own_loads.is_empty() {
+        let has_rate = |item: &Item| item.property == Property::of(Setting::Rate);
+        let is_short = whole.chars().count() <= MAX_PRINTED_CHARS;
+        if is_short || own_loads.is_empty() || items.iter().any(has_rate) {
             return ShortNote::set_up(&whole);
         }
+        // ⚠ A rule would be false without its exceptions.
+        items.retain(|item| own_loads.iter().all(|own| own.property != item.property));
         let open_loops = own_loads.iter().filter_map(|item| match &item.extent {
-            Extent::Workloads(names) if item.property == Property::of(Setting::Rate) => Some(names),
+            Extent::Workloads(names) if has_rate(item) => Some(names),
             _ => None,
         });
         let open_loops = listed(distinct(open_loops), "and");
