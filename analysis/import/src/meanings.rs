@@ -9,11 +9,11 @@ use telegraft_formats::workload::printable;
 use crate::columns::cell::{MAX_LABEL_CHARS, begins_number, is_number, is_time, is_too_long};
 use crate::columns::column::{Basis, Column, having};
 use crate::error::Refusal;
+use crate::line::Line;
 use crate::names::choices::{Choices, RowKind};
 use crate::names::paths::are_trial_numbers;
 use crate::names::series::Series;
 use crate::names::words::{Meaning, Words, is_missing, unit};
-use crate::text::cells::Cells;
 use crate::text::files::PATH_PREFIX;
 use crate::text::long_form::{VALUES, metric_column};
 
@@ -21,8 +21,11 @@ use crate::text::long_form::{VALUES, metric_column};
 /// With more, the user must choose one.
 const MAX_RATES: usize = 3;
 
-pub(crate) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal> {
-    let columns = &mut cells.columns;
+pub(crate) fn assign(
+    columns: &mut [Column],
+    header_line: &Line,
+    choices: &Choices,
+) -> Result<(), Refusal> {
     let listed_names = list_names(columns);
     let mut names = HashSet::from([String::new()]);
     for column in columns.iter_mut() {
@@ -30,7 +33,7 @@ pub(crate) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal
         if !is_new {
             return Err(Refusal::DuplicateName(column.name.clone()));
         } else if is_too_long(&column.name) {
-            return Err(Refusal::TooLong(cells.header_line.clone(), MAX_LABEL_CHARS));
+            return Err(Refusal::TooLong(header_line.clone(), MAX_LABEL_CHARS));
         }
         assign_by_name(column, choices)?;
     }

@@ -22,6 +22,7 @@ pub(crate) struct MetricRows<'c> {
 }
 
 /// The metric that `--where` selects, and the position of the column with the metric names.
+#[derive(Clone)]
 pub(crate) struct SelectedMetric {
     pub(crate) position: usize,
     pub(crate) name: String,

@@ -1,12 +1,10 @@
-//! The second pass over a request log. It sorts the requests into configurations, and keeps only
-//! their latencies, with 8 bytes for each.
+//! Sorts the requests of a log into configurations, and keeps only their latencies, with 8 bytes for each.
 
 use std::iter::zip;
 use std::mem::take;
 use std::sync::Arc;
 
 use rayon::prelude::*;
-use rustc_hash::FxHashMap;
 use telegraft_formats::csv_reader::number::DecimalMark;
 
 use crate::columns::column::{Basis, Column, positions};
@@ -14,20 +12,18 @@ use crate::columns::latencies::{Latencies, PERCENTILES, statistic};
 use crate::error::Refusal;
 use crate::line::Line;
 use crate::logs::failures::RowCounts;
-use crate::logs::starts::Starts;
+use crate::logs::group_keys::GroupKeys;
+use crate::logs::starts::{Starts, Times};
 use crate::logs::survey::Survey;
-use crate::names::words::{Meaning, is_missing};
+use crate::meanings;
+use crate::names::words::{Meaning, Unit, is_missing};
 use crate::text::decimal::MarkEvidence;
 use crate::text::files::Source;
 use crate::text::passes::{self, Stage};
-use crate::text::rows::{Row, Rows, Skipped};
-use crate::{MAX_CONFIGURATIONS, meanings};
+use crate::text::rows::{Row, Skipped};
 
 /// The most latencies. All stay in memory.
 pub(crate) const MAX_LATENCIES: usize = 50_000_000;
-
-/// Ends each label in the key of a configuration. UTF-8 never has this byte.
-const END_OF_LABEL: u8 = 0xff;
 
 /// The requests of one configuration.
 struct Group {
@@ -70,66 +66,53 @@ pub(crate) struct SortedRequest {
     pub(crate) latency_ms: f64,
 }
 
-/// The stage that finds the group of each row.
-struct Labels {
-    /// The output columns, with one row for each group.
+/// How the columns are read, and the requests so far.
+pub(crate) struct Grouping {
+    /// Each column holds only its distinct values, from the survey.
     columns: Vec<Column>,
-    /// Whether a column has the same value in all requests of a group.
-    is_constant_in_group: Vec<bool>,
-    setting_positions: Vec<usize>,
-    group_by_key: FxHashMap<Vec<u8>, usize>,
-    /// The labels of the current row. The buffer is reused.
-    key: Vec<u8>,
+    /// For each file, the decimal mark of each column.
+    marks_by_file: Vec<Vec<DecimalMark>>,
+    keys: GroupKeys,
+    groups: Groups,
+    starts: Option<Starts>,
 }
 
-/// The stage that adds the latencies of each row to its group, and the result of the pass.
-pub(crate) struct Grouping {
-    columns: Vec<Column>,
+/// The stage that adds the latencies of each row to its group.
+struct Groups {
     latency_positions: Vec<usize>,
     groups: Vec<Group>,
     stored_latencies: usize,
 }
 
-impl Labels {
-    /// Returns the position of a row's group, and adds the group if it is new. `marks` has the decimal mark of each column.
-    #[inline]
-    fn find_group(
-        &mut self,
-        row: &Row<'_>,
-        line: &Line,
-        marks: &[DecimalMark],
-    ) -> Result<usize, Refusal> {
-        // The key is never empty, because `memcmp` is slow on an empty `Vec` (see `ValueCounts`).
-        self.key.clear();
-        self.key.push(END_OF_LABEL);
-        for &at in &self.setting_positions {
-            let label = self.columns[at].normalized_text(row.cell(at), marks[at]);
-            self.key.extend_from_slice(label.as_bytes());
-            self.key.push(END_OF_LABEL);
+/// All that the groups depend on in one column of one file.
+#[derive(PartialEq)]
+enum Usage {
+    Unused,
+    Label { is_flag: bool },
+    Count(DecimalMark),
+    Latency(Option<Unit>, DecimalMark),
+}
+
+/// A log with one row for each group.
+pub(crate) struct Reduced {
+    /// Each latency column has its means, and its percentiles are appended.
+    pub(crate) columns: Vec<Column>,
+    pub(crate) rows: Vec<RowCounts>,
+    /// `None` if no column has times.
+    pub(crate) times: Option<Result<Times, Refusal>>,
+}
+
+impl Usage {
+    /// `varies` says whether the column has several values in the whole log.
+    fn of(column: &Column, mark: DecimalMark, varies: bool) -> Usage {
+        match column.meaning {
+            Meaning::Replicas | Meaning::Clients => Usage::Count(mark),
+            other if other.is_latency() => Usage::Latency(column.unit, mark),
+            other if other.is_setting() && varies => Usage::Label {
+                is_flag: column.is_flag,
+            },
+            _ => Usage::Unused,
         }
-        if let Some(group) = self.group_by_key.get(&self.key) {
-            return Ok(*group);
-        }
-        let group = self.group_by_key.len();
-        if group == MAX_CONFIGURATIONS {
-            let names = self
-                .setting_positions
-                .iter()
-                .map(|at| self.columns[*at].name.clone());
-            return Err(Refusal::TooManyGroups(MAX_CONFIGURATIONS, names.collect()));
-        }
-        self.group_by_key.insert(self.key.clone(), group);
-        let mut line = line.clone();
-        for (at, column) in self.columns.iter_mut().enumerate() {
-            line.decimal = marks[at];
-            let text = if self.is_constant_in_group[at] {
-                row.cell(at)
-            } else {
-                ""
-            };
-            column.push(text, &line);
-        }
-        Ok(group)
     }
 }
 
@@ -152,12 +135,12 @@ fn decimal_marks(
 }
 
 impl Grouping {
-    /// Each column holds only its distinct values, from the first pass.
-    pub(crate) fn read(
+    /// Each column holds only its distinct values, from the survey.
+    pub(crate) fn new(
         sources: &[Source<'_>],
         survey: &Survey,
-        mut columns: Vec<Column>,
-        mut starts: Option<&mut Starts>,
+        columns: Vec<Column>,
+        starts: Option<Starts>,
     ) -> Result<Grouping, Refusal> {
         let latency_positions = positions(&columns, |column| column.meaning.is_latency());
         if latency_positions.is_empty() {
@@ -166,81 +149,138 @@ impl Grouping {
                 meanings::last_measurement(&columns),
             ));
         }
-        let mut is_constant_in_group = Vec::new();
-        for column in &mut columns {
-            is_constant_in_group.push(column.meaning.is_setting() || !column.varies());
-            column.texts.clear();
-            column.lines.clear();
-        }
-        let marks_by_file: Vec<_> = zip(sources, &survey.files)
-            .map(|(source, file)| decimal_marks(&columns, source, &file.evidence))
-            .collect();
-        let mut labels = Labels {
-            columns: columns.clone(),
-            is_constant_in_group,
-            setting_positions: positions(&columns, |column| column.meaning.is_setting()),
-            group_by_key: FxHashMap::default(),
-            key: Vec::new(),
-        };
-        let mut grouping = Grouping {
+        Ok(Grouping {
+            marks_by_file: zip(sources, &survey.files)
+                .map(|(source, file)| decimal_marks(&columns, source, &file.evidence))
+                .collect(),
+            keys: GroupKeys::new(&columns),
             columns,
-            latency_positions,
-            groups: Vec::new(),
-            stored_latencies: 0,
-        };
-        let mut find_groups = |rows: &mut Rows<'_>, requests: &mut Vec<SortedRequest>| {
-            let file = rows.source.header_line.source;
-            let surveyed = rows
-                .block
-                .records()
-                .rposition(|record| record.line() <= survey.files[file].last_line);
-            rows.block.truncate(surveyed.map_or(0, |last| last + 1));
-            survey.selection.apply(rows);
+            groups: Groups {
+                latency_positions,
+                groups: Vec::new(),
+                stored_latencies: 0,
+            },
+            starts,
+        })
+    }
+
+    /// Returns the stages that add the requests of a block.
+    pub(crate) fn stages(&mut self) -> Vec<Stage<'_, Vec<SortedRequest>>> {
+        let columns = &self.columns[..];
+        let marks_by_file = &self.marks_by_file;
+        let find_groups: Stage<'_, Vec<_>> = Box::new(|rows, requests| {
+            let marks = &marks_by_file[rows.source.header_line.source];
             requests.clear();
             rows.visit(|row, line| {
-                let group = labels.find_group(row, line, &marks_by_file[file])?;
                 requests.push(SortedRequest {
-                    group,
+                    group: self.keys.find(row, line, columns, marks)?,
                     latency_ms: 0.0,
                 });
                 Ok(())
             })
-        };
-        let mut add_latencies = |rows: &mut Rows<'_>, requests: &mut Vec<SortedRequest>| {
+        });
+        let add_latencies: Stage<'_, Vec<_>> = Box::new(|rows, requests| {
             let marks = &marks_by_file[rows.source.header_line.source];
             let mut requests = requests.iter_mut();
             rows.visit(|row, line| {
-                grouping.add(requests.next().expect("each row has one"), row, line, marks)
+                let request = requests.next().expect("each row has one");
+                self.groups.add(request, row, line, columns, marks)
             })
-        };
-        let mut add_times = |rows: &mut Rows<'_>, requests: &mut Vec<SortedRequest>| {
-            starts
-                .as_mut()
-                .map_or(Ok(()), |starts| starts.add(rows, requests))
-        };
+        });
+        let mut stages = vec![find_groups, add_latencies];
+        if let Some(starts) = &mut self.starts {
+            stages.push(Box::new(|rows, requests| starts.add(rows, requests)));
+        }
+        stages
+    }
+
+    /// Adds all requests. It takes those of the `guess` if that has read the columns in the same way, and otherwise reads the files again.
+    pub(crate) fn fill(
+        &mut self,
+        guess: Option<Grouping>,
+        sources: &[Source<'_>],
+        survey: &Survey,
+    ) -> Result<(), Refusal> {
+        if let Some(guess) = guess.filter(|guess| self.agrees_with(guess)) {
+            self.keys = guess.keys;
+            self.groups = guess.groups;
+            self.starts = guess.starts;
+            return Ok(());
+        }
+        sources.iter().for_each(|source| source.announce_passes(1));
+        let mut stages = self.stages();
+        let select: Stage<'_, _> = Box::new(|rows, _| {
+            survey.select_again(rows);
+            Ok(())
+        });
+        stages.insert(0, select);
         let skip = |source: &Source<'_>| survey.cells.skipped.skip_again(source);
-        let stages: &mut [Stage<'_, _>] =
-            &mut [&mut find_groups, &mut add_latencies, &mut add_times];
         passes::read(sources, skip, &mut Skipped::default(), stages)?;
-        // The files may have been emptied since the first pass.
-        if grouping.groups.is_empty() {
+        // The files may have been emptied since the survey.
+        if self.keys.first_requests.is_empty() {
             return Err(Refusal::NoRows);
         }
-        grouping.columns = labels.columns;
-        Ok(grouping)
+        Ok(())
     }
 
-    /// Returns the requests and failures of each group.
-    pub(crate) fn counts(&self) -> Vec<RowCounts> {
-        self.groups.iter().map(|group| group.counts).collect()
+    fn agrees_with(&self, guess: &Grouping) -> bool {
+        let agrees_in_file = |(marks, guessed_marks): (&Vec<_>, &Vec<_>)| {
+            self.columns.iter().enumerate().all(|(at, column)| {
+                let varies = column.varies();
+                Usage::of(column, marks[at], varies)
+                    == Usage::of(&guess.columns[at], guessed_marks[at], varies)
+            })
+        };
+        let [times, guessed_times] =
+            [self, guess].map(|grouping| grouping.starts.as_ref().map(|starts| &starts.columns));
+        times == guessed_times && zip(&self.marks_by_file, &guess.marks_by_file).all(agrees_in_file)
     }
 
+    pub(crate) fn reduce(self) -> Result<Reduced, Refusal> {
+        let mut columns = self.columns;
+        for (at, column) in columns.iter_mut().enumerate() {
+            let is_constant_in_group = column.meaning.is_setting() || !column.varies();
+            column.texts.clear();
+            column.lines.clear();
+            for first in &self.keys.first_requests {
+                let text = if is_constant_in_group {
+                    &first.cells[at]
+                } else {
+                    ""
+                };
+                let line = Line {
+                    decimal: self.marks_by_file[first.line.source][at],
+                    ..first.line.clone()
+                };
+                column.push(text, &line);
+            }
+            if !column.meaning.is_latency() {
+                column.parse()?;
+            }
+        }
+        let rows = self
+            .groups
+            .groups
+            .iter()
+            .map(|group| group.counts)
+            .collect();
+        self.groups.add_statistics(&mut columns);
+        Ok(Reduced {
+            columns,
+            rows,
+            times: self.starts.map(|starts| starts.times),
+        })
+    }
+}
+
+impl Groups {
     #[inline]
     fn add(
         &mut self,
         request: &mut SortedRequest,
         row: &Row<'_>,
         line: &Line,
+        columns: &[Column],
         marks: &[DecimalMark],
     ) -> Result<(), Refusal> {
         while self.groups.len() <= request.group {
@@ -255,7 +295,7 @@ impl Grouping {
         let mut has_mark = false;
         for (&at, latencies) in zip(&self.latency_positions, &mut group.latencies) {
             let cell = row.cell(at);
-            match self.columns[at].request_latency(cell, line, marks[at])? {
+            match columns[at].request_latency(cell, line, marks[at])? {
                 Some(ms) => {
                     latencies.values_ms.push(ms);
                     self.stored_latencies += 1;
@@ -280,19 +320,14 @@ impl Grouping {
     }
 
     /// Replaces each latency column by its mean, and appends columns with its percentiles.
-    pub(crate) fn reduce(mut self) -> Result<Vec<Column>, Refusal> {
-        for column in &mut self.columns {
-            if !column.meaning.is_latency() {
-                column.parse()?;
-            }
-        }
+    fn add_statistics(mut self, columns: &mut Vec<Column>) {
         for (nth, &at) in self.latency_positions.iter().enumerate() {
             let sorted: Vec<Arc<Latencies>> = self
                 .groups
                 .par_iter_mut()
                 .map(|group| Arc::new(group.take_latencies(nth)))
                 .collect();
-            let original = self.columns[at].clone();
+            let original = columns[at].clone();
             let computed = |meaning| Column {
                 meaning,
                 basis: Basis::Computed,
@@ -302,11 +337,9 @@ impl Grouping {
                     .collect(),
                 ..original.clone()
             };
-            self.columns
-                .extend(PERCENTILES.map(|(meaning, _)| computed(meaning)));
-            self.columns[at] = computed(Meaning::Mean);
-            self.columns[at].latencies = sorted;
+            columns.extend(PERCENTILES.map(|(meaning, _)| computed(meaning)));
+            columns[at] = computed(Meaning::Mean);
+            columns[at].latencies = sorted;
         }
-        Ok(self.columns)
     }
 }

@@ -72,7 +72,7 @@ pub(crate) fn with_defaults(chosen: &Choices, columns: &[Column]) -> Choices {
 }
 
 /// Decides which standard columns split the log. Each column holds only its distinct values, from
-/// the first pass. Returns the defaults that apply, as a value of `--columns`.
+/// the survey. Returns the defaults that apply, as a value of `--columns`.
 pub(crate) fn assign_labels(
     columns: &mut [Column],
     tallies: &[ValueCounts],

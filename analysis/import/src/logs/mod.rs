@@ -2,9 +2,11 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `requests.rs` | the two passes |
-//! | `survey.rs`, `value_counts.rs`, `request_labels.rs` | the first pass, and the labels that it finds |
-//! | `grouping.rs` | the second pass |
+//! | `requests.rs` | the steps, in order |
+//! | `survey.rs`, `value_counts.rs` | the values of each column |
+//! | `roles.rs`, `request_labels.rs` | the labels that these values show |
+//! | `grouping.rs`, `group_keys.rs` | the requests of each configuration |
+//! | `guess.rs` | grouping during the survey |
 //! | `outcome_columns.rs`, `failures.rs`, `outcome_labels.rs` | which requests failed, step by step |
 //! | `status_conflicts.rs` | successes with the HTTP status of an error |
 //! | `jmeter.rs`, `k6.rs` | the fixed meanings of the columns of JMeter and k6 |
@@ -16,7 +18,9 @@
 pub(crate) mod aggregates;
 pub(crate) mod failures;
 pub(crate) mod gaps;
+pub(crate) mod group_keys;
 pub(crate) mod grouping;
+pub(crate) mod guess;
 pub(crate) mod jmeter;
 pub(crate) mod k6;
 pub(crate) mod outcome_columns;
@@ -24,6 +28,7 @@ pub(crate) mod outcome_labels;
 pub(crate) mod pooling;
 pub(crate) mod request_labels;
 pub(crate) mod requests;
+pub(crate) mod roles;
 pub(crate) mod span;
 pub(crate) mod stamps;
 pub(crate) mod starts;

@@ -42,7 +42,7 @@ pub(crate) enum Role {
     Overruled,
 }
 
-/// Finds the outcomes. Each column holds only its distinct values, from the first pass.
+/// Finds the outcomes. Each column holds only its distinct values, from the survey.
 pub(crate) fn find(
     columns: &[Column],
     tallies: &[ValueCounts],

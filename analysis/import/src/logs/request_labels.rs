@@ -17,7 +17,7 @@ use crate::names::words::{Meaning, is_missing, is_percentage};
 use crate::runs::labels;
 use crate::{MAX_CONFIGURATIONS, MAX_TRIALS};
 
-/// Finds the labels. Each column holds only its distinct values, from the first pass. Returns the
+/// Finds the labels. Each column holds only its distinct values, from the survey. Returns the
 /// positions of the pooled columns, the most likely setting first.
 pub(crate) fn find(
     columns: &mut [Column],

@@ -1,27 +1,26 @@
 //! Reduces a log with one row per request to one row per configuration.
 //!
-//! The first pass finds the labels, and the second sorts the requests by them.
+//! The survey finds the labels, and the requests are grouped by a guess of them meanwhile. Only a wrong guess takes a second pass.
 
-use std::mem::take;
 use std::sync::Arc;
 
+use crate::RunTable;
 use crate::columns::column::Column;
 use crate::error::{Refusal, TableError};
 use crate::line::Line;
 use crate::logs::aggregates::{Aggregate, ReducedLog};
 use crate::logs::failures::{self, Failures, RowCounts};
-use crate::logs::grouping::Grouping;
+use crate::logs::grouping::{Grouping, Reduced};
+use crate::logs::roles::Roles;
 use crate::logs::starts::Starts;
 use crate::logs::status_conflicts::StatusConflict;
 use crate::logs::survey::Survey;
 use crate::logs::throughput::{Meter, Throughput};
-use crate::logs::{jmeter, outcome_columns, pooling, request_labels};
+use crate::logs::{guess, pooling};
 use crate::metric_rows::{MetricRows, find_doubtful_label};
 use crate::names::choices::Choices;
 use crate::names::jmeter_names;
-use crate::names::words::Meaning;
 use crate::text::files::Source;
-use crate::{RunTable, meanings};
 
 /// Request counts and caveats of a log that was reduced to one row per configuration.
 #[derive(Clone, Debug)]
@@ -63,39 +62,42 @@ pub(crate) fn read(
     columns: &[Column],
     choices: &Choices,
 ) -> Result<RunTable, Refusal> {
-    sources.iter().for_each(|source| source.announce_passes(2));
-    let mut survey = Survey::read(sources, columns, choices, None)?;
+    let read = |metric| {
+        let empty = Survey::new(sources, columns, choices, metric);
+        guess::survey_and_group(empty, sources, choices)
+    };
+    let (mut survey, mut guess) = read(None)?;
     if let Some(rows) = MetricRows::find(&survey.cells.columns, choices) {
         let metric = rows
             .selected(choices)
             .ok_or_else(|| rows.refusal(choices))?;
-        sources.iter().for_each(|source| source.announce_passes(1));
-        survey = Survey::read(sources, columns, choices, Some(metric))?;
+        drop(guess);
+        (survey, guess) = read(Some(metric))?;
     }
-    meanings::assign(&mut survey.cells, choices)?;
-    let mut columns = take(&mut survey.cells.columns);
-    if let Some(metric) = &survey.selection.metric {
-        columns[metric.position].meaning = Meaning::Label;
-    }
-    let outcomes = outcome_columns::find(&columns, &survey.tallies, choices);
-    let jmeter_defaults = choices
-        .is_for_jmeter
-        .then(|| jmeter::assign_labels(&mut columns, &survey.tallies, choices));
-    let pooled = request_labels::find(&mut columns, &survey.tallies, &outcomes, choices);
+    let Roles {
+        mut columns,
+        outcomes,
+        jmeter_defaults,
+        pooled,
+    } = Roles::assign(&survey, choices)?;
     let doubtful_label = match survey.selection.metric {
         Some(_) => None,
         None => find_doubtful_label(&columns),
     };
 
-    let mut starts = Starts::find(&mut columns, sources, &survey, choices)?;
-    let grouping = Grouping::read(sources, &survey, columns, starts.as_mut())?;
-    let (times, time_error) = match starts.map(|starts| starts.times) {
+    let starts = Starts::find(&mut columns, sources, &survey, choices)?;
+    let mut grouping = Grouping::new(sources, &survey, columns, starts)?;
+    grouping.fill(guess, sources, &survey)?;
+    let Reduced {
+        mut columns,
+        mut rows,
+        times,
+    } = grouping.reduce()?;
+    let (times, time_error) = match times {
         Some(Ok(times)) => (Some(times), None),
         Some(Err(refusal)) => (None, Some(Arc::new(refusal.into()))),
         None => (None, None),
     };
-    let mut rows = grouping.counts();
-    let mut columns = grouping.reduce()?;
     let (failures, conflicts) =
         failures::decide(&mut columns, &mut rows, &outcomes, &survey.tallies, sources);
     let threads = columns.iter().find(|column| {

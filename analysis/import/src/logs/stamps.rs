@@ -55,7 +55,7 @@ impl Stamp {
 }
 
 /// Returns the stamp of the column at `time`. Each column holds only its distinct values, from the
-/// first pass.
+/// survey.
 pub(crate) fn find(
     time: usize,
     columns: &[Column],
@@ -117,7 +117,7 @@ impl Sessions {
                 None if metric == K6_SESSION_DURATION => &mut stamps_ns,
                 None => return Ok(()),
             };
-            // The second pass reports a bad time or duration.
+            // The grouping reports a bad time or duration.
             let Ok(time_ns) = reader.read(row.cell(time)) else {
                 return Ok(());
             };
@@ -135,9 +135,9 @@ impl Sessions {
         };
         source.announce_passes(1);
         let skip = |source: &Source<'_>| survey.cells.skipped.skip_again(source);
-        let stage = &mut |rows: &mut Rows<'_>, (): &mut ()| rows.visit(&mut add);
+        let stage = |rows: &mut Rows<'_>, (): &mut ()| rows.visit(&mut add);
         let skipped = &mut Skipped::default();
-        passes::read(from_ref(source), skip, skipped, &mut [stage])?;
+        passes::read(from_ref(source), skip, skipped, vec![Box::new(stage)])?;
         // Each handshake has a row of both metrics, unless the user has removed one of them.
         let handshakes = handshakes_by_metric.into_iter().max_by_key(Vec::len);
         let mut handshakes_ns = handshakes.unwrap_or_default();

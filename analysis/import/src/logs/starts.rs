@@ -24,16 +24,23 @@ use crate::text::rows::{Row, Rows};
 /// Names of trials that often count requests instead.
 const COUNTERS: &str = "iteration sample attempt try";
 
-/// The column with the time of each request, and what it has shown so far.
-pub(crate) struct Starts {
+/// The columns from which the times are taken, and how they are read.
+#[derive(PartialEq)]
+pub(crate) struct TimeColumns {
     position: usize,
     name: String,
-    has_ends: bool,
+    stamp: Stamp,
     /// The position of JMeter's `elapsed`, if the user has chosen another latency.
     elapsed_position: Option<usize>,
     trial_positions: Vec<usize>,
+    has_stated_trials: bool,
     /// If the user has not named the column, a bad time only costs the throughput.
     is_default: bool,
+}
+
+/// The stage that collects the time of each request.
+pub(crate) struct Starts {
+    pub(crate) columns: TimeColumns,
     reader: StartTimes,
     pub(crate) times: Result<Times, Refusal>,
 }
@@ -59,14 +66,13 @@ pub(crate) struct OtherUnit {
     pub(crate) timeline: Option<Timeline>,
 }
 
-/// Whether a column tells the trials of a file apart. It has this many requests for each value.
+/// Whether a column names the trials of a file. It has this many requests for each value.
 fn names_trials(column: &Column, counts: &[usize]) -> bool {
     let may_count_requests = column.words().has(COUNTERS)
         || counts.len() > MAX_CONFIGURATIONS
         || counts.iter().all(|count| *count == 1);
     column.meaning == Meaning::Trial
         && !column.is_from_path
-        && column.varies()
         && (column.basis == Basis::Chosen || !may_count_requests)
 }
 
@@ -77,7 +83,7 @@ fn states_trials(column: &Column) -> bool {
 }
 
 impl Starts {
-    /// Each column holds only its distinct values, from the first pass.
+    /// Each column holds only its distinct values, from the survey.
     pub(crate) fn find(
         columns: &mut [Column],
         sources: &[Source<'_>],
@@ -92,10 +98,11 @@ impl Starts {
         columns[position].has_ends = stamp == Stamp::End;
         let column = &columns[position];
         let file_count = survey.files.len();
-        Ok(Some(Starts {
+        let has_stated_trials = columns.iter().any(states_trials);
+        let time_columns = TimeColumns {
             position,
             name: column.name.clone(),
-            has_ends: column.has_ends,
+            stamp,
             elapsed_position: columns.iter().position(|column| {
                 choices.is_for_jmeter
                     && jmeter_names::is_elapsed(&column.name)
@@ -104,13 +111,17 @@ impl Starts {
             trial_positions: (0..columns.len())
                 .filter(|at| names_trials(&columns[*at], &survey.tallies[*at].counts))
                 .collect(),
+            has_stated_trials,
             is_default: choices.is_default(&column.name),
+        };
+        Ok(Some(Starts {
+            columns: time_columns,
             reader: StartTimes::default(),
             times: Ok(Times {
                 timeline: Timeline::new(file_count),
                 as_ends: stamp.is_assumed().then(|| Timeline::new(file_count)),
                 other_unit: OtherUnit::find(column, file_count),
-                has_stated_trials: columns.iter().any(states_trials),
+                has_stated_trials,
                 stamp,
             }),
         }))
@@ -129,7 +140,7 @@ impl Starts {
             self.end_file();
         }
         match added {
-            Err(refusal) if self.is_default => self.times = Err(refusal),
+            Err(refusal) if self.columns.is_default => self.times = Err(refusal),
             other => other?,
         }
         Ok(())
@@ -147,18 +158,19 @@ impl Starts {
             return Ok(());
         };
         let elapsed_ms = self
+            .columns
             .elapsed_position
             .and_then(|at| real(row.cell(at), None).ok());
         let latency_ns = (elapsed_ms.unwrap_or(sorted.latency_ms) * 1e6) as u64;
         let logged_ns = self
             .reader
-            .read(row.cell(self.position))
-            .map_err(|error| Refusal::Start(line.clone(), self.name.clone(), error))?;
+            .read(row.cell(self.columns.position))
+            .map_err(|error| Refusal::Start(line.clone(), self.columns.name.clone(), error))?;
         let request = |logged_ns| Request {
             row: sorted.group,
             trial,
             logged_ns,
-            in_flight: in_flight(logged_ns, latency_ns, self.has_ends),
+            in_flight: in_flight(logged_ns, latency_ns, self.columns.stamp == Stamp::End),
         };
         if let Some(other) = &mut times.other_unit {
             other.add(request(other.convert(logged_ns)), line);
@@ -174,11 +186,11 @@ impl Starts {
     }
 
     fn trial(&self, row: &Row<'_>) -> Option<u64> {
-        if self.trial_positions.is_empty() {
+        if self.columns.trial_positions.is_empty() {
             return None;
         }
         let mut hasher = FxHasher::default();
-        for &at in &self.trial_positions {
+        for &at in &self.columns.trial_positions {
             hasher.write(row.cell(at).as_bytes());
         }
         Some(hasher.finish())

@@ -1,7 +1,8 @@
-//! The first pass over a request log. It finds the values of each column, and the decimal marks.
+//! Finds the values of each column of a request log, and the decimal marks.
 
 use std::iter::zip;
 
+use telegraft_formats::csv_reader::Record;
 use telegraft_formats::workload::trace::start_times::StartTimes;
 
 use crate::columns::cell::{begins_number, is_number, is_time};
@@ -21,6 +22,7 @@ use crate::text::passes::{self, Stage};
 use crate::text::rows::{Rows, Skip, Skipped};
 use crate::{MAX_CONFIGURATIONS, MAX_TRIALS};
 
+#[derive(Clone)]
 pub(crate) struct Survey {
     /// Each column has its distinct values.
     pub(crate) cells: Cells,
@@ -29,9 +31,15 @@ pub(crate) struct Survey {
     pub(crate) selection: Selection,
     /// Last lines that end with a latency and without a line break.
     pub(crate) unterminated: Vec<Line>,
+    latency_positions: Vec<usize>,
+    /// The [`max_values`] of each column.
+    limits: Vec<usize>,
+    /// The length of all distinct values.
+    text_bytes: usize,
 }
 
 /// The rows that are requests of the table.
+#[derive(Clone)]
 pub(crate) struct Selection {
     /// The metric whose rows are requests; `None` if all rows are.
     pub(crate) metric: Option<SelectedMetric>,
@@ -40,21 +48,20 @@ pub(crate) struct Selection {
 
 #[derive(Clone)]
 pub(crate) struct SurveyedFile {
-    /// The line of the last request. A client may append more during the second pass.
+    /// The line of the last request. A client may append more before a second pass.
     pub(crate) last_line: u64,
     /// One for each column. Only latencies are examined.
     pub(crate) evidence: Vec<MarkEvidence>,
 }
 
 impl Survey {
-    pub(crate) fn read(
+    pub(crate) fn new(
         sources: &[Source<'_>],
         columns: &[Column],
         choices: &Choices,
         metric: Option<SelectedMetric>,
-    ) -> Result<Survey, Refusal> {
+    ) -> Survey {
         let is_latency = |column: &Column| choices.meaning(&column.name) == Some(Meaning::Latency);
-        let latencies = positions(columns, is_latency);
         let is_trial = |column: &Column| choices.meaning(&column.name) == Some(Meaning::Trial);
         let mut trial_filters = TrialFilter::all(choices, columns, is_trial);
         // A column `run` may hold names instead.
@@ -71,58 +78,89 @@ impl Survey {
             last_line: 0,
             evidence: vec![MarkEvidence::default(); columns.len()],
         };
-        let mut survey = Survey {
+        Survey {
             cells: Cells::new(sources, columns.to_vec()),
             tallies: vec![ValueCounts::default(); columns.len()],
-            files: Vec::new(),
+            files: vec![empty_file; sources.len()],
             selection: Selection {
                 metric,
                 trial_filters,
             },
             unterminated: Vec::new(),
-        };
-        let mut skipped = Skipped::default();
-        let mut bytes = 0;
-        let mut count_values = |rows: &mut Rows<'_>, (): &mut ()| {
-            survey.selection.apply(rows);
-            survey.check_last_line(rows, &latencies);
-            for (at, (tally, limit)) in zip(&mut survey.tallies, &limits).enumerate() {
-                bytes += tally.add(rows, at, &mut survey.cells.columns[at], *limit);
-            }
-            if bytes > MAX_MIB << 20 {
-                return Err(Refusal::TooWide(MAX_MIB, "MiB of text"));
-            }
-            Ok(())
-        };
-        let mut files = vec![empty_file; sources.len()];
-        let mut find_marks = |rows: &mut Rows<'_>, (): &mut ()| {
-            let file = &mut files[rows.source.header_line.source];
-            if let Some(last) = rows.block.records().next_back() {
-                file.last_line = last.line();
-            }
-            for &at in &latencies {
-                rows.iter()
-                    .for_each(|row| file.evidence[at].add(row.cell(at)));
-            }
-            Ok(())
-        };
-        let skip = |_: &Source<'_>| Skip::CommentsAndTotals;
-        let stages: &mut [Stage<'_, _>] = &mut [&mut count_values, &mut find_marks];
-        passes::read(sources, skip, &mut skipped, stages)?;
-        skipped.cut_off.append(&mut survey.cells.skipped.cut_off);
-        skipped.cut_off.sort_by_key(|line| line.source);
-        survey.cells.skipped = skipped;
-        for filter in &survey.selection.trial_filters {
-            filter.check(&survey.cells.columns[filter.position])?;
+            latency_positions: positions(columns, is_latency),
+            limits,
+            text_bytes: 0,
         }
-        if files.iter().all(|file| file.last_line == 0) {
+    }
+
+    /// Surveys only the first block of a file.
+    pub(crate) fn peek(mut self, source: &Source<'_>) -> Result<Survey, Refusal> {
+        passes::peek(source, Skip::CommentsAndTotals, |rows| self.add(rows))?;
+        self.check_rows()?;
+        Ok(self)
+    }
+
+    /// Surveys all files, and takes their requests through the `later` stages too.
+    pub(crate) fn read<N: Default>(
+        mut self,
+        sources: &[Source<'_>],
+        later: Vec<Stage<'_, N>>,
+    ) -> Result<Survey, Refusal> {
+        let mut skipped = Skipped::default();
+        let mut stages: Vec<Stage<'_, N>> = vec![Box::new(|rows, _| self.add(rows))];
+        for stage in later {
+            stages.push(stage);
+        }
+        passes::read(sources, |_| Skip::CommentsAndTotals, &mut skipped, stages)?;
+        skipped.cut_off.append(&mut self.cells.skipped.cut_off);
+        skipped.cut_off.sort_by_key(|line| line.source);
+        self.cells.skipped = skipped;
+        for filter in &self.selection.trial_filters {
+            filter.check(&self.cells.columns[filter.position])?;
+        }
+        self.check_rows()?;
+        Ok(self)
+    }
+
+    fn check_rows(&self) -> Result<(), Refusal> {
+        if self.files.iter().all(|file| file.last_line == 0) {
             return Err(Refusal::NoRows);
         }
-        Ok(Survey { files, ..survey })
+        Ok(())
+    }
+
+    /// Adds the requests of a block, and removes its other rows.
+    fn add(&mut self, rows: &mut Rows<'_>) -> Result<(), Refusal> {
+        self.selection.apply(rows);
+        self.check_last_line(rows);
+        for (at, (tally, limit)) in zip(&mut self.tallies, &self.limits).enumerate() {
+            self.text_bytes += tally.add(rows, at, &mut self.cells.columns[at], *limit);
+        }
+        if self.text_bytes > MAX_MIB << 20 {
+            return Err(Refusal::TooWide(MAX_MIB, "MiB of text"));
+        }
+        let file = &mut self.files[rows.source.header_line.source];
+        if let Some(last) = rows.block.records().next_back() {
+            file.last_line = last.line();
+        }
+        for &at in &self.latency_positions {
+            rows.iter()
+                .for_each(|row| file.evidence[at].add(row.cell(at)));
+        }
+        Ok(())
+    }
+
+    /// Removes the rows of a block that are not among the surveyed requests.
+    pub(crate) fn select_again(&self, rows: &mut Rows<'_>) {
+        let last_line = self.files[rows.source.header_line.source].last_line;
+        let is_surveyed = |record: Record<'_>| record.line() <= last_line;
+        let last = rows.block.records().rposition(is_surveyed);
+        rows.block.truncate(last.map_or(0, |last| last + 1));
+        self.selection.apply(rows);
     }
 
     /// Removes a last line without a line break if its last cell is cut off. It is the only row of its block.
-    fn check_last_line(&mut self, rows: &mut Rows<'_>, latencies: &[usize]) {
+    fn check_last_line(&mut self, rows: &mut Rows<'_>) {
         let source = rows.source;
         let (Some(row), Some(&at)) = (rows.iter().next(), source.positions.last()) else {
             return;
@@ -132,7 +170,7 @@ impl Survey {
             return;
         }
         let (cell, column) = (row.cell(at), &self.cells.columns[at]);
-        let is_latency = latencies.contains(&at);
+        let is_latency = self.latency_positions.contains(&at);
         let is_cut_off = match source.choices.meaning(&column.name) {
             Some(Meaning::Time) => is_cut_off_time(cell, &column.texts),
             _ => is_cut_off(cell, &column.texts, is_latency),
@@ -148,7 +186,7 @@ impl Survey {
 
 impl Selection {
     /// Removes the rows that are not selected.
-    pub(crate) fn apply(&self, rows: &mut Rows<'_>) {
+    fn apply(&self, rows: &mut Rows<'_>) {
         for filter in &self.trial_filters {
             rows.retain(|row| filter.matches(row.cell(filter.position)));
         }

@@ -76,7 +76,7 @@ fn read_trials(
         return Err(Refusal::TimeOfTrials);
     }
     let mut cells = cells::read(sources, columns.to_vec(), choices)?;
-    if let Err(refusal) = meanings::assign(&mut cells, choices) {
+    if let Err(refusal) = meanings::assign(&mut cells.columns, &cells.header_line, choices) {
         return Err(match (refusal, MetricRows::find(&cells.columns, choices)) {
             (Refusal::Transposed(_) | Refusal::NoMetric(..), Some(rows))
                 if choices.each_row.is_none() =>

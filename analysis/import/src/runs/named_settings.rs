@@ -74,6 +74,7 @@ fn can_be_label(column: &Column) -> bool {
 }
 
 /// A `--where` on a column of trial numbers.
+#[derive(Clone)]
 pub(crate) struct TrialFilter {
     pub(crate) position: usize,
     trials: Vec<String>,

@@ -23,6 +23,7 @@ const MAX_CELLS: usize = 1_000_000;
 pub(crate) const MAX_MIB: usize = 64;
 
 /// The cells of a file, with one row for each run. The columns have no meanings yet.
+#[derive(Clone)]
 pub(crate) struct Cells {
     pub(crate) columns: Vec<Column>,
     pub(crate) header_line: Line,
@@ -66,8 +67,8 @@ pub(crate) fn read(
             check_size(cells.columns.len(), rows)
         };
         let (file, skip) = (from_ref(source), |_: &Source<'_>| Skip::Comments);
-        let stage = &mut |rows: &mut Rows<'_>, (): &mut ()| rows.visit(&mut add);
-        passes::read(file, skip, &mut cells.skipped, &mut [stage])?;
+        let stage = |rows: &mut Rows<'_>, (): &mut ()| rows.visit(&mut add);
+        passes::read(file, skip, &mut cells.skipped, vec![Box::new(stage)])?;
         totals::remove(&mut cells, first_row, value_position.is_some(), choices);
         rows = cells.columns[0].texts.len();
     }

@@ -4,6 +4,7 @@
 //! so no block overtakes another. Each stage therefore sees all rows in order, and no result depends on the threads.
 
 use std::io::Read;
+use std::slice::from_ref;
 use std::sync::{Mutex, MutexGuard};
 
 use telegraft_formats::csv_reader::{Block, Splitter};
@@ -20,7 +21,7 @@ pub(crate) const BLOCK_BYTES: usize = 1 << 20;
 /// ⚠ If a later stage can fail too, a stage that refuses a row must remove it and the rows after it. The later stages still see the
 /// rows before it, and their errors win. So the error is that of the first bad row.
 pub(crate) type Stage<'a, N> =
-    &'a mut (dyn FnMut(&mut Rows<'_>, &mut N) -> Result<(), Refusal> + Send);
+    Box<dyn FnMut(&mut Rows<'_>, &mut N) -> Result<(), Refusal> + Send + 'a>;
 
 /// The text that no thread has taken yet.
 struct Input<'s> {
@@ -34,7 +35,7 @@ pub(crate) fn read<N: Default>(
     sources: &[Source<'_>],
     skip: impl Fn(&Source<'_>) -> Skip + Sync,
     skipped: &mut Skipped,
-    stages: &mut [Stage<'_, N>],
+    stages: Vec<Stage<'_, N>>,
 ) -> Result<(), Refusal> {
     let input = Mutex::new(Input {
         sources,
@@ -44,7 +45,7 @@ pub(crate) fn read<N: Default>(
         skipped,
         has_rows: false,
     });
-    let stages: Vec<_> = stages.iter_mut().map(Mutex::new).collect();
+    let stages: Vec<_> = stages.into_iter().map(Mutex::new).collect();
     let outcome = Mutex::new(Ok(()));
     rayon::broadcast(|_| {
         let (mut block, mut notes) = (Block::default(), N::default());
@@ -73,6 +74,31 @@ pub(crate) fn read<N: Default>(
         }
     });
     outcome.into_inner().expect("no stage has panicked")
+}
+
+/// Takes only the first block with rows through a `stage`.
+pub(crate) fn peek(
+    source: &Source<'_>,
+    skip: Skip,
+    stage: impl FnOnce(&mut Rows<'_>) -> Result<(), Refusal>,
+) -> Result<(), Refusal> {
+    let mut input = Input {
+        sources: from_ref(source),
+        open: None,
+    };
+    let mut sieve = Sieve {
+        skipped: &mut Skipped::default(),
+        has_rows: false,
+    };
+    let mut rows = Rows {
+        source,
+        block: &mut Block::default(),
+    };
+    while !sieve.has_rows && !rows.block.is_last {
+        input.split(source, rows.block)?;
+        sieve.sift(&mut rows, skip)?;
+    }
+    stage(&mut rows)
 }
 
 fn lock<T>(stage: &Mutex<T>) -> MutexGuard<'_, T> {
