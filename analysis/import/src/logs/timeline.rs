@@ -2,7 +2,6 @@
 //! result, and no time of a single request is kept.
 
 use std::cmp::max_by_key;
-use std::collections::hash_map::Entry;
 use std::hash::Hash;
 use std::iter::zip;
 use std::mem::take;
@@ -76,9 +75,12 @@ struct BusyTime {
 /// The file that is being read.
 struct OpenFile {
     requests: Vec<usize>,
-    /// For each row, its latest requests that start in the same second, as one. So most requests need no lookup.
+    /// For each row, its latest requests with the same slot and trial, as one. They are not recorded yet, so most requests need no lookup.
     latest: Vec<Option<Request>>,
-    minutes: FxHashMap<u64, BusyTime>,
+    minutes: Vec<BusyTime>,
+    minute_positions: FxHashMap<u64, usize>,
+    /// The position of the latest request's minute.
+    latest_minute: usize,
     /// By row and number.
     slots: FxHashMap<(usize, u64), Span>,
     /// A slot lasts 2 to the power of this many seconds.
@@ -123,46 +125,45 @@ impl Timeline {
         }
         file.requests[request.row] += 1;
         file.add_to_step(request.logged_ns);
-        let key = |request: &Request| (request.in_flight.start_ns / SECOND_NS, request.trial);
+        let key = |request: &Request| (slot(request, file.slot_doublings), request.trial);
         match &mut file.latest[request.row] {
             Some(latest) if key(latest) == key(&request) => {
                 latest.in_flight = latest.in_flight.hull(request.in_flight);
-                Ok(())
             }
             latest => {
-                let mut both = latest.replace(request).into_iter().chain([request]);
-                both.try_for_each(|request| self.record(request, line))
+                if let Some(earlier) = latest.replace(request) {
+                    file.record(earlier, self.max_file_slots);
+                }
             }
         }
+        self.add_to_minute(request.in_flight, line)
     }
 
-    /// Extends the spans that contain a request. It does no harm to record a request again.
-    fn record(&mut self, request: Request, line: &Line) -> Result<(), Refusal> {
+    #[inline]
+    fn add_to_minute(&mut self, span: Span, line: &Line) -> Result<(), Refusal> {
         let file = &mut self.current;
-        file.add_to_slot(request, self.max_file_slots);
-        file.add_to_trial(request, self.max_file_slots);
-        let span = request.in_flight;
-        match file.minutes.entry(span.start_ns / MAX_IDLE_NS) {
-            Entry::Occupied(entry) => {
-                let minute = entry.into_mut();
-                minute.span = minute.span.hull(span);
-            }
-            Entry::Vacant(entry) => {
-                self.minute_count += 1;
-                if self.minute_count > MAX_MINUTES {
-                    return Err(Refusal::TooManyMinutes(MAX_MINUTES, line.clone()));
-                }
-                let first_line = line.clone();
-                entry.insert(BusyTime { span, first_line });
-            }
+        let number = span.start_ns / MAX_IDLE_NS;
+        let latest = file.minutes.get(file.latest_minute);
+        if latest.is_none_or(|latest| latest.span.start_ns / MAX_IDLE_NS != number) {
+            let position = file.minute_positions.entry(number);
+            file.latest_minute = *position.or_insert(file.minutes.len());
         }
+        if let Some(minute) = file.minutes.get_mut(file.latest_minute) {
+            minute.span = minute.span.hull(span);
+            return Ok(());
+        }
+        self.minute_count += 1;
+        if self.minute_count > MAX_MINUTES {
+            return Err(Refusal::TooManyMinutes(MAX_MINUTES, line.clone()));
+        }
+        let first_line = line.clone();
+        file.minutes.push(BusyTime { span, first_line });
         Ok(())
     }
 
     pub(crate) fn end_file(&mut self) {
         for latest in take(&mut self.current.latest).into_iter().flatten() {
-            // Its minute is counted already, so this cannot exceed the limit.
-            self.record(latest, &Line::default()).ok();
+            self.current.record(latest, self.max_file_slots);
         }
         let file = take(&mut self.current);
         let slots = file.slots.into_iter();
@@ -175,7 +176,7 @@ impl Timeline {
             requests: file.requests,
             slots,
             trials: by_row(trials.map(|((row, trial), span)| (row, (trial, span)))),
-            pauses: pauses(file.minutes.into_values().collect()),
+            pauses: pauses(file.minutes),
             step_s: file.step_s,
         });
     }
@@ -186,7 +187,9 @@ impl Default for OpenFile {
         OpenFile {
             requests: Vec::new(),
             latest: Vec::new(),
-            minutes: FxHashMap::default(),
+            minutes: Vec::new(),
+            minute_positions: FxHashMap::default(),
+            latest_minute: 0,
             slots: FxHashMap::default(),
             slot_doublings: 0,
             trials: Some(FxHashMap::default()),
@@ -204,8 +207,14 @@ impl OpenFile {
         }
     }
 
+    /// Extends the spans that contain a request.
+    fn record(&mut self, request: Request, max_slots: usize) {
+        self.add_to_slot(request, max_slots);
+        self.add_to_trial(request, max_slots);
+    }
+
     fn add_to_slot(&mut self, request: Request, max_slots: usize) {
-        let number = (request.in_flight.start_ns / SECOND_NS) >> self.slot_doublings;
+        let number = slot(&request, self.slot_doublings);
         extend(&mut self.slots, (request.row, number), request.in_flight);
         while self.slots.len() > max_slots {
             self.slot_doublings += 1;
@@ -226,6 +235,11 @@ impl OpenFile {
             }
         }
     }
+}
+
+/// Returns the number of a request's slot.
+fn slot(request: &Request, doublings: u32) -> u64 {
+    (request.in_flight.start_ns / SECOND_NS) >> doublings
 }
 
 /// Extends the span of a key, so that it contains `span`.
