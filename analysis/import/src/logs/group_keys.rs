@@ -5,12 +5,11 @@ use telegraft_formats::csv_reader::number::DecimalMark;
 
 use crate::MAX_CONFIGURATIONS;
 use crate::columns::column::{Column, positions};
+use crate::columns::packed::Packed;
 use crate::error::Refusal;
 use crate::line::Line;
-use crate::text::rows::Row;
-
-/// Ends each label in the key of a group. UTF-8 never has this byte.
-const END_OF_LABEL: u8 = 0xff;
+use crate::logs::notes::{Notes, Signature, SortedRequest};
+use crate::text::rows::{Row, Rows};
 
 /// The first request of a group.
 pub(crate) struct FirstRequest {
@@ -21,10 +20,12 @@ pub(crate) struct FirstRequest {
 
 /// The groups so far, in the order of their first requests.
 pub(crate) struct GroupKeys {
-    setting_positions: Vec<usize>,
-    group_by_key: FxHashMap<Vec<u8>, usize>,
+    pub(crate) setting_positions: Vec<usize>,
+    group_by_key: FxHashMap<Vec<Packed>, usize>,
+    /// The groups of the current file's signatures. With them, the cells of most rows need no second look.
+    group_by_signature: FxHashMap<Signature, usize>,
     /// The labels of the current row. The buffer is reused.
-    key: Vec<u8>,
+    key: Vec<Packed>,
     pub(crate) first_requests: Vec<FirstRequest>,
 }
 
@@ -33,27 +34,63 @@ impl GroupKeys {
         GroupKeys {
             setting_positions: positions(columns, |column| column.meaning.is_setting()),
             group_by_key: FxHashMap::default(),
+            group_by_signature: FxHashMap::default(),
             key: Vec::new(),
             first_requests: Vec::new(),
         }
     }
 
-    /// Returns the position of a row's group, and adds the group if it is new. `marks` has the decimal mark of each column.
-    #[inline]
-    pub(crate) fn find(
+    /// Notes the group of each row. `marks` has the decimal mark of each column.
+    pub(crate) fn add(
+        &mut self,
+        rows: &mut Rows<'_>,
+        notes: &mut Notes,
+        columns: &[Column],
+        marks: &[DecimalMark],
+    ) -> Result<(), Refusal> {
+        let mut signatures = notes.signatures.iter();
+        notes.requests.clear();
+        rows.visit(|row, line| {
+            let signature = signatures.next();
+            let known = signature.and_then(|signature| self.group_by_signature.get(signature));
+            let group = match known {
+                Some(group) => *group,
+                None => {
+                    let group = self.find(row, line, columns, marks)?;
+                    // Many signatures may share a group, as the messages of errors do.
+                    if let Some(signature) = signature
+                        && self.group_by_signature.len() < MAX_CONFIGURATIONS
+                    {
+                        self.group_by_signature.insert(*signature, group);
+                    }
+                    group
+                }
+            };
+            notes.requests.push(SortedRequest {
+                group,
+                latency_ms: 0.0,
+            });
+            Ok(())
+        })?;
+        // The next file may have another decimal mark.
+        if rows.block.is_last {
+            self.group_by_signature.clear();
+        }
+        Ok(())
+    }
+
+    /// Returns the position of a row's group, and adds the group if it is new.
+    fn find(
         &mut self,
         row: &Row<'_>,
         line: &Line,
         columns: &[Column],
         marks: &[DecimalMark],
     ) -> Result<usize, Refusal> {
-        // The key is never empty, because `memcmp` is slow on an empty `Vec` (see `ValueCounts`).
         self.key.clear();
-        self.key.push(END_OF_LABEL);
         for &at in &self.setting_positions {
             let label = columns[at].normalized_text(row.cell(at), marks[at]);
-            self.key.extend_from_slice(label.as_bytes());
-            self.key.push(END_OF_LABEL);
+            Packed::append(&mut self.key, label.as_bytes());
         }
         if let Some(group) = self.group_by_key.get(&self.key) {
             return Ok(*group);

@@ -13,6 +13,7 @@ use crate::error::Refusal;
 use crate::line::Line;
 use crate::logs::failures::RowCounts;
 use crate::logs::group_keys::GroupKeys;
+use crate::logs::notes::{Notes, SortedRequest};
 use crate::logs::starts::{Starts, Times};
 use crate::logs::survey::Survey;
 use crate::meanings;
@@ -56,14 +57,6 @@ impl Group {
         };
         Latencies::new(values_ms, failed)
     }
-}
-
-/// What the earlier stages have found out about a row.
-pub(crate) struct SortedRequest {
-    /// The position of its group.
-    pub(crate) group: usize,
-    /// The longest of its latencies.
-    pub(crate) latency_ms: f64,
 }
 
 /// How the columns are read, and the requests so far.
@@ -164,24 +157,21 @@ impl Grouping {
         })
     }
 
+    pub(crate) fn label_positions(&self) -> Vec<usize> {
+        self.keys.setting_positions.clone()
+    }
+
     /// Returns the stages that add the requests of a block.
-    pub(crate) fn stages(&mut self) -> Vec<Stage<'_, Vec<SortedRequest>>> {
+    pub(crate) fn stages(&mut self) -> Vec<Stage<'_, Notes>> {
         let columns = &self.columns[..];
         let marks_by_file = &self.marks_by_file;
-        let find_groups: Stage<'_, Vec<_>> = Box::new(|rows, requests| {
+        let find_groups: Stage<'_, Notes> = Box::new(|rows, notes| {
             let marks = &marks_by_file[rows.source.header_line.source];
-            requests.clear();
-            rows.visit(|row, line| {
-                requests.push(SortedRequest {
-                    group: self.keys.find(row, line, columns, marks)?,
-                    latency_ms: 0.0,
-                });
-                Ok(())
-            })
+            self.keys.add(rows, notes, columns, marks)
         });
-        let add_latencies: Stage<'_, Vec<_>> = Box::new(|rows, requests| {
+        let add_latencies: Stage<'_, Notes> = Box::new(|rows, notes| {
             let marks = &marks_by_file[rows.source.header_line.source];
-            let mut requests = requests.iter_mut();
+            let mut requests = notes.requests.iter_mut();
             rows.visit(|row, line| {
                 let request = requests.next().expect("each row has one");
                 self.groups.add(request, row, line, columns, marks)
@@ -189,7 +179,7 @@ impl Grouping {
         });
         let mut stages = vec![find_groups, add_latencies];
         if let Some(starts) = &mut self.starts {
-            stages.push(Box::new(|rows, requests| starts.add(rows, requests)));
+            stages.push(Box::new(|rows, notes| starts.add(rows, &notes.requests)));
         }
         stages
     }

@@ -4,7 +4,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::columns::column::Basis;
 use crate::error::Refusal;
-use crate::logs::grouping::{Grouping, SortedRequest};
+use crate::logs::grouping::Grouping;
+use crate::logs::notes::Notes;
 use crate::logs::roles::Roles;
 use crate::logs::starts::Starts;
 use crate::logs::survey::Survey;
@@ -22,10 +23,14 @@ pub(crate) fn survey_and_group(
 ) -> Result<(Survey, Option<Grouping>), Refusal> {
     sources.iter().for_each(|source| source.announce_passes(1));
     let mut guess = from_first_block(empty.clone(), sources, choices);
+    let labels = guess
+        .as_ref()
+        .map(Grouping::label_positions)
+        .unwrap_or_default();
     let has_failed = AtomicBool::new(false);
     let stages = guess.iter_mut().flat_map(Grouping::stages);
     let stages = stages.map(|stage| until_failure(stage, &has_failed));
-    let survey = empty.read(sources, stages.collect())?;
+    let survey = empty.read(sources, &labels, stages.collect())?;
     Ok((survey, guess.filter(|_| !has_failed.into_inner())))
 }
 
@@ -51,12 +56,9 @@ fn from_first_block(empty: Survey, sources: &[Source<'_>], choices: &Choices) ->
 }
 
 /// An error may only be due to a wrong guess, so it ends the guess and not the survey. The second pass finds a true error again.
-fn until_failure<'a>(
-    mut stage: Stage<'a, Vec<SortedRequest>>,
-    has_failed: &'a AtomicBool,
-) -> Stage<'a, Vec<SortedRequest>> {
-    Box::new(move |rows, requests| {
-        if !has_failed.load(Ordering::Relaxed) && stage(rows, requests).is_err() {
+fn until_failure<'a>(mut stage: Stage<'a, Notes>, has_failed: &'a AtomicBool) -> Stage<'a, Notes> {
+    Box::new(move |rows, notes| {
+        if !has_failed.load(Ordering::Relaxed) && stage(rows, notes).is_err() {
             has_failed.store(true, Ordering::Relaxed);
         }
         Ok(())

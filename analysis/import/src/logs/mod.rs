@@ -6,7 +6,7 @@
 //! | `survey.rs`, `value_counts.rs` | the values of each column |
 //! | `roles.rs`, `request_labels.rs` | the labels that these values show |
 //! | `grouping.rs`, `group_keys.rs` | the requests of each configuration |
-//! | `guess.rs` | grouping during the survey |
+//! | `guess.rs`, `notes.rs` | grouping during the survey |
 //! | `outcome_columns.rs`, `failures.rs`, `outcome_labels.rs` | which requests failed, step by step |
 //! | `status_conflicts.rs` | successes with the HTTP status of an error |
 //! | `jmeter.rs`, `k6.rs` | the fixed meanings of the columns of JMeter and k6 |
@@ -23,6 +23,7 @@ pub(crate) mod grouping;
 pub(crate) mod guess;
 pub(crate) mod jmeter;
 pub(crate) mod k6;
+pub(crate) mod notes;
 pub(crate) mod outcome_columns;
 pub(crate) mod outcome_labels;
 pub(crate) mod pooling;

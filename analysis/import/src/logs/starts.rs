@@ -10,7 +10,7 @@ use crate::MAX_CONFIGURATIONS;
 use crate::columns::column::{Basis, Column};
 use crate::error::Refusal;
 use crate::line::Line;
-use crate::logs::grouping::SortedRequest;
+use crate::logs::notes::SortedRequest;
 use crate::logs::span::Span;
 use crate::logs::stamps::{self, Stamp};
 use crate::logs::survey::Survey;

@@ -9,6 +9,7 @@ use crate::columns::cell::{begins_number, is_number, is_time};
 use crate::columns::column::{Column, positions};
 use crate::error::Refusal;
 use crate::line::Line;
+use crate::logs::notes::{Notes, Signature};
 use crate::logs::value_counts::ValueCounts;
 use crate::metric_rows::SelectedMetric;
 use crate::names::choices::Choices;
@@ -22,6 +23,9 @@ use crate::text::passes::{self, Stage};
 use crate::text::rows::{Rows, Skip, Skipped};
 use crate::{MAX_CONFIGURATIONS, MAX_TRIALS};
 
+/// This many rows are counted column by column. Unlike a block, they fit into a CPU's fastest cache.
+const BATCH_ROWS: usize = 128;
+
 #[derive(Clone)]
 pub(crate) struct Survey {
     /// Each column has its distinct values.
@@ -32,8 +36,6 @@ pub(crate) struct Survey {
     /// Last lines that end with a latency and without a line break.
     pub(crate) unterminated: Vec<Line>,
     latency_positions: Vec<usize>,
-    /// The [`max_values`] of each column.
-    limits: Vec<usize>,
     /// The length of all distinct values.
     text_bytes: usize,
 }
@@ -71,8 +73,8 @@ impl Survey {
                     .explicit_meaning(&columns[filter.position].name)
                     .is_some()
         });
-        let limits: Vec<usize> = (0..columns.len())
-            .map(|at| max_values(at, &columns[at], sources, choices))
+        let tallies = (0..columns.len())
+            .map(|at| ValueCounts::new(max_values(at, &columns[at], sources, choices)))
             .collect();
         let empty_file = SurveyedFile {
             last_line: 0,
@@ -80,7 +82,7 @@ impl Survey {
         };
         Survey {
             cells: Cells::new(sources, columns.to_vec()),
-            tallies: vec![ValueCounts::default(); columns.len()],
+            tallies,
             files: vec![empty_file; sources.len()],
             selection: Selection {
                 metric,
@@ -88,26 +90,30 @@ impl Survey {
             },
             unterminated: Vec::new(),
             latency_positions: positions(columns, is_latency),
-            limits,
             text_bytes: 0,
         }
     }
 
     /// Surveys only the first block of a file.
     pub(crate) fn peek(mut self, source: &Source<'_>) -> Result<Survey, Refusal> {
-        passes::peek(source, Skip::CommentsAndTotals, |rows| self.add(rows))?;
+        passes::peek(source, Skip::CommentsAndTotals, |rows| {
+            self.add(rows, &[], &mut Vec::new())
+        })?;
         self.check_rows()?;
         Ok(self)
     }
 
-    /// Surveys all files, and takes their requests through the `later` stages too.
-    pub(crate) fn read<N: Default>(
+    /// Surveys all files, and takes their requests through the `later` stages too. These get the signatures of the columns at `label_positions`.
+    pub(crate) fn read(
         mut self,
         sources: &[Source<'_>],
-        later: Vec<Stage<'_, N>>,
+        label_positions: &[usize],
+        later: Vec<Stage<'_, Notes>>,
     ) -> Result<Survey, Refusal> {
         let mut skipped = Skipped::default();
-        let mut stages: Vec<Stage<'_, N>> = vec![Box::new(|rows, _| self.add(rows))];
+        let mut stages: Vec<Stage<'_, Notes>> = vec![Box::new(|rows, notes| {
+            self.add(rows, label_positions, &mut notes.signatures)
+        })];
         for stage in later {
             stages.push(stage);
         }
@@ -130,22 +136,51 @@ impl Survey {
     }
 
     /// Adds the requests of a block, and removes its other rows.
-    fn add(&mut self, rows: &mut Rows<'_>) -> Result<(), Refusal> {
+    fn add(
+        &mut self,
+        rows: &mut Rows<'_>,
+        label_positions: &[usize],
+        signatures: &mut Vec<Signature>,
+    ) -> Result<(), Refusal> {
         self.selection.apply(rows);
         self.check_last_line(rows);
-        for (at, (tally, limit)) in zip(&mut self.tallies, &self.limits).enumerate() {
-            self.text_bytes += tally.add(rows, at, &mut self.cells.columns[at], *limit);
+        let file = &mut self.files[rows.source.header_line.source];
+        let mut rest = rows.iter();
+        let mut batch = Vec::with_capacity(BATCH_ROWS);
+        let mut values = Vec::with_capacity(BATCH_ROWS);
+        let mut has_signatures = label_positions.len() <= Signature::MAX_LABELS;
+        signatures.clear();
+        loop {
+            batch.clear();
+            batch.extend(rest.by_ref().take(BATCH_ROWS));
+            let Some(last) = batch.last() else {
+                break;
+            };
+            file.last_line = last.fields.line();
+            let first = signatures.len();
+            signatures.resize(first + batch.len(), Signature::default());
+            for (at, (tally, column)) in zip(&mut self.tallies, &mut self.cells.columns).enumerate()
+            {
+                self.text_bytes += tally.add(&batch, rows.source, at, column, &mut values);
+                if label_positions.contains(&at) {
+                    has_signatures &= values.len() == batch.len();
+                    zip(&mut signatures[first..], &values)
+                        .for_each(|(signature, value)| signature.push(*value));
+                }
+            }
+            for &at in &self.latency_positions {
+                for row in &batch {
+                    if file.evidence[at].may_learn_from(row.untrimmed(at)) {
+                        file.evidence[at].add(row.cell(at));
+                    }
+                }
+            }
+        }
+        if !has_signatures {
+            signatures.clear();
         }
         if self.text_bytes > MAX_MIB << 20 {
             return Err(Refusal::TooWide(MAX_MIB, "MiB of text"));
-        }
-        let file = &mut self.files[rows.source.header_line.source];
-        if let Some(last) = rows.block.records().next_back() {
-            file.last_line = last.line();
-        }
-        for &at in &self.latency_positions {
-            rows.iter()
-                .for_each(|row| file.evidence[at].add(row.cell(at)));
         }
         Ok(())
     }
@@ -202,7 +237,13 @@ fn max_values(at: usize, column: &Column, sources: &[Source<'_>], choices: &Choi
         && jmeter_names::is_unused(&column.name)
         && choices.meaning(&column.name).is_none();
     let is_last = |source: &Source<'_>| source.positions.last() == Some(&at);
-    if !is_unused {
+    let is_elapsed = choices.is_for_jmeter
+        && jmeter_names::is_elapsed(&column.name)
+        && choices.explicit_meaning(&column.name) == Some(Meaning::Latency);
+    if is_elapsed && !sources.iter().any(is_last) {
+        // Its meaning and its unit do not depend on its values.
+        1
+    } else if !is_unused {
         MAX_CONFIGURATIONS
     } else if sources.iter().any(is_last) {
         // For `is_cut_off`.

@@ -1,13 +1,15 @@
 //! Counts the distinct values of a request log's column, and how often the value changes.
 
-use std::iter::zip;
+use std::iter::repeat_n;
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 
 use crate::MAX_TRIALS;
 use crate::columns::column::Column;
-use crate::text::rows::Rows;
+use crate::columns::packed::Packed;
+use crate::text::files::Source;
+use crate::text::rows::Row;
 
 /// The distribution of a column's values. Counting stops when they are too many for a label.
 #[derive(Clone, Default)]
@@ -15,6 +17,10 @@ pub(crate) struct ValueCounts {
     /// ⚠ Do not use `String` as the key. An empty `String` points to no memory, and the AVX-512 `memcmp` of glibc is very slow on such a
     /// pointer. An empty `Arc<str>` has an allocation.
     positions: FxHashMap<Arc<str>, usize>,
+    /// The same for the short cells, by their untrimmed text.
+    short_positions: FxHashMap<Packed, usize>,
+    /// Counting stops with the first value beyond this number.
+    limit: usize,
     /// The number of rows with each of the column's texts.
     pub(crate) counts: Vec<usize>,
     /// The position of the previous row's value.
@@ -23,16 +29,18 @@ pub(crate) struct ValueCounts {
     pub(crate) blocks: usize,
 }
 
-/// Most values are short, and calling `memcmp` takes longer than comparing them.
-#[inline(always)]
-fn is_same(one: &[u8], other: &[u8]) -> bool {
-    match one.len() {
-        ..8 => one.len() == other.len() && zip(one, other).all(|(one, other)| one == other),
-        _ => one == other,
-    }
-}
-
 impl ValueCounts {
+    pub(crate) fn new(limit: usize) -> ValueCounts {
+        ValueCounts {
+            limit,
+            ..ValueCounts::default()
+        }
+    }
+
+    fn is_full(&self) -> bool {
+        self.counts.len() > self.limit
+    }
+
     /// Whether an experimenter seems to have arranged the values, rather than chance.
     pub(crate) fn looks_planned(&self) -> bool {
         self.is_balanced() || self.has_long_blocks()
@@ -63,44 +71,66 @@ impl ValueCounts {
         self.counts.iter().copied().min().unwrap_or(0)
     }
 
-    /// Counts the cells of the column at `at`, until it has more than `limit` values, and adds the new ones to it. Returns the number
-    /// of bytes added.
+    /// Counts the cells of the column at `at`, and adds the new values to it. Returns the number of bytes added.
+    ///
+    /// `values` gets the position of each row's value, for as long as the counting continues.
     pub(crate) fn add(
         &mut self,
-        rows: &Rows<'_>,
+        rows: &[Row<'_>],
+        source: &Source<'_>,
         at: usize,
         column: &mut Column,
-        limit: usize,
+        values: &mut Vec<u16>,
     ) -> usize {
-        let mut bytes = 0;
-        let mut rest = rows.iter();
-        while self.counts.len() <= limit {
-            let previous = self
-                .previous
-                .map(|previous| column.texts[previous].as_bytes());
-            let mut equal = 0;
-            let next = rest
-                .by_ref()
-                .inspect(|_| equal += 1)
-                .find(|row| !previous.is_some_and(|previous| is_same(previous, row.untrimmed(at))));
-            if let Some(previous) = self.previous {
-                self.counts[previous] += equal - usize::from(next.is_some());
-            }
-            let Some(row) = next else {
-                break;
+        let origin = &source.origins[at];
+        let known_values = column.texts.len();
+        values.clear();
+        while let Some((row, later)) = rows[values.len()..].split_first()
+            && !self.is_full()
+        {
+            let cell = origin.untrimmed(row);
+            let short = Packed::new(cell);
+            let position = match short.and_then(|short| self.short_positions.get(&short)) {
+                Some(position) => *position,
+                None => self.find_or_insert(row, source, at, column),
             };
-            let text = row.cell(at);
-            let position = self.positions.get(text).copied().unwrap_or_else(|| {
-                bytes += text.len();
-                column.push(text, &row.line(rows.source));
-                self.positions.insert(text.into(), self.counts.len());
-                self.counts.push(0);
-                self.counts.len() - 1
-            });
-            self.counts[position] += 1;
+            let later = later.iter().map(|row| origin.untrimmed(row));
+            let repeats = match short {
+                _ if self.is_full() => 0,
+                Some(_) => later
+                    .take_while(|other| Packed::new(other) == short)
+                    .count(),
+                None => later.take_while(|other| *other == cell).count(),
+            };
+            self.counts[position] += 1 + repeats;
             self.blocks += usize::from(self.previous != Some(position));
             self.previous = Some(position);
+            values.extend(repeat_n(position as u16, 1 + repeats));
         }
-        bytes
+        column.texts[known_values..].iter().map(String::len).sum()
+    }
+
+    /// Returns the position of a row's value.
+    fn find_or_insert(
+        &mut self,
+        row: &Row<'_>,
+        source: &Source<'_>,
+        at: usize,
+        column: &mut Column,
+    ) -> usize {
+        let text = row.cell(at);
+        let position = self.positions.get(text).copied().unwrap_or_else(|| {
+            column.push(text, &row.line(source));
+            self.positions.insert(text.into(), self.counts.len());
+            self.counts.push(0);
+            self.counts.len() - 1
+        });
+        // With white space, a value has many spellings.
+        if let Some(short) = Packed::new(row.untrimmed(at))
+            && self.short_positions.len() < self.limit
+        {
+            self.short_positions.insert(short, position);
+        }
+        position
     }
 }

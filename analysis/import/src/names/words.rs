@@ -485,24 +485,30 @@ pub(crate) fn without_verb(name: &str) -> Option<String> {
     list_contains("is was has had", first).then(|| rest.join("_"))
 }
 
-/// A unit of time. Its discriminant is the power of ten that converts it to milliseconds.
+/// A unit of time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString)]
 #[strum(serialize_all = "lowercase", ascii_case_insensitive)]
 pub enum Unit {
     /// Nanoseconds.
-    Ns = -6,
+    Ns,
     /// Microseconds.
-    Us = -3,
+    Us,
     /// Milliseconds.
-    Ms = 0,
+    Ms,
     /// Seconds.
     #[strum(to_string = "s", serialize = "second")]
-    S = 3,
+    S,
 }
 
 impl Unit {
     pub(crate) fn to_ms(self, number: f64) -> f64 {
-        number * 10_f64.powi(self as i32)
+        number
+            * match self {
+                Unit::Ns => 1e-6,
+                Unit::Us => 1e-3,
+                Unit::Ms => 1.0,
+                Unit::S => 1e3,
+            }
     }
 }
 

@@ -9,6 +9,7 @@ use telegraft_formats::csv_reader::Cause;
 use telegraft_formats::csv_reader::number::{DecimalMark, real, required_mark};
 
 use crate::columns::column::Column;
+use crate::columns::packed::has_any;
 use crate::error::Refusal;
 use crate::text::files::Source;
 
@@ -22,17 +23,19 @@ pub(crate) struct MarkEvidence {
 }
 
 impl MarkEvidence {
+    /// Whether a cell may add evidence, which few cells of a long log do.
+    #[inline(always)]
+    pub(crate) fn may_learn_from(&self, cell: &[u8]) -> bool {
+        !self.needs_point && has_any(cell, *b".") || !self.needs_comma && has_any(cell, *b",")
+    }
+
     pub(crate) fn add(&mut self, cell: &str) {
         // A failure placeholder, such as `-1.0` or `Timed out.`, is the same in every locale.
         if !cell.starts_with(|first: char| first.is_ascii_digit()) {
             return;
         }
-        let (has_point, has_comma) = cell.bytes().fold((false, false), |(point, comma), byte| {
-            (point | (byte == b'.'), comma | (byte == b','))
-        });
-        self.has_point |= has_point;
-        // Parse only cells that could add evidence, which few cells of a long log do.
-        if has_point && !self.needs_point || has_comma && !self.needs_comma {
+        self.has_point |= cell.contains('.');
+        if self.may_learn_from(cell.as_bytes()) {
             let mark = required_mark(without_unit(cell));
             self.needs_point |= mark == Some('.');
             self.needs_comma |= mark == Some(',');

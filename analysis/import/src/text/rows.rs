@@ -40,6 +40,16 @@ pub(crate) enum Origin {
     Fixed(String),
 }
 
+impl Origin {
+    #[inline(always)]
+    pub(crate) fn untrimmed<'r>(&'r self, row: &Row<'r>) -> &'r [u8] {
+        match self {
+            Origin::Field(index) => row.fields.bytes(*index),
+            Origin::Fixed(text) => text.as_bytes(),
+        }
+    }
+}
+
 /// A row with a cell for each column. A long log is read faster if only the needed cells are cut
 /// out.
 pub(crate) struct Row<'r> {
@@ -64,10 +74,7 @@ impl<'r> Row<'r> {
     /// Returns a cell with the white space around it. That is faster, and enough for a first test.
     #[inline(always)]
     pub(crate) fn untrimmed(&self, column: usize) -> &'r [u8] {
-        match &self.origins[column] {
-            Origin::Field(index) => self.fields.bytes(*index),
-            Origin::Fixed(text) => text.as_bytes(),
-        }
+        self.origins[column].untrimmed(self)
     }
 
     #[inline(always)]

@@ -9,6 +9,7 @@ use telegraft_formats::csv_reader::number::{real, required_mark};
 
 use crate::columns::cell::begins_number;
 use crate::columns::column::Column;
+use crate::columns::packed::has_any;
 use crate::names::choices::Choices;
 use crate::names::words::{Meaning, Words, list_contains};
 use crate::text::cells::Cells;
@@ -35,8 +36,7 @@ const SUM_TOLERANCE: f64 = 0.01;
 /// A cheap test before [`has_total_word`]: a total is not a number, and each of the `TOTALS` has an l, an m or a v.
 #[inline(always)]
 pub(crate) fn may_have_total_word(cell: &[u8]) -> bool {
-    let is_telling = |byte: &u8| matches!(byte, b'l' | b'm' | b'v' | b'L' | b'M' | b'V');
-    !cell.first().is_none_or(u8::is_ascii_digit) && cell.iter().any(is_telling)
+    !cell.first().is_none_or(u8::is_ascii_digit) && has_any(cell, *b"lmvLMV")
 }
 
 /// Whether a cell has a word for a total. In a `metric,value` table, `mean` is a metric instead.
