@@ -17,28 +17,29 @@ from dataclasses import dataclass
 from pathlib import Path
 
 REQUESTS = """
-    select 1772366400000 + n as start_ms, ['send', 'read', 'inbox'][1 + (hash(n) % 3)::int] as op,
+    select 1772366400000 + {interval_ms} * n as start_ms, ['send', 'read', 'inbox'][1 + (hash(n) % 3)::int] as op,
         round(exp(1 + 4 * random()), 3) as latency_ms, random() > 0.01 as success
-    from range({rows}) requests(n)"""
+    from range({rows}) requests(n) order by {order}"""
+
+ISO_COLUMNS = "strftime(epoch_ms(start_ms), '%Y-%m-%dT%H:%M:%S.%gZ') as start, op, latency_ms, success"
 
 
 @dataclass(frozen=True)
 class Shape:
-    """The columns of a log as SQL, the options with which DuckDB writes them, and the names of the used ones."""
+    """A log's columns and order as SQL, the options with which DuckDB writes it, and the names of the used columns."""
 
     columns: str
     options: str = "header"
     time: str = "start"
     latency: str = "latency_ms"
     label: str = "op"
+    interval_ms: int = 1
+    order: str = "n"
 
 
 SHAPES = {
     "four columns": Shape("start_ms as start, op, latency_ms, success"),
-    "quoted cells and ISO times": Shape(
-        "strftime(epoch_ms(start_ms), '%Y-%m-%dT%H:%M:%S.%gZ') as start, op, latency_ms, success",
-        options="header, force_quote *",
-    ),
+    "quoted cells and ISO times": Shape(ISO_COLUMNS, options="header, force_quote *"),
     "JMeter's 17 columns": Shape(
         """start_ms as timeStamp, ceil(latency_ms)::int as elapsed, op as label, if(success, 200, 503) as responseCode,
         if(success, 'OK', 'Unavailable') as responseMessage, 'Users 1-' || start_ms % 50 as threadName,
@@ -49,6 +50,8 @@ SHAPES = {
         latency="elapsed",
         label="label",
     ),
+    "shuffled ISO times": Shape(ISO_COLUMNS, order="random()"),
+    "one request every 2.5 s": Shape(ISO_COLUMNS, interval_ms=2500),
 }
 
 
@@ -70,7 +73,7 @@ def main(binary: str, rows: str = "5000000", pairs: str = "5") -> None:
     for name, shape in SHAPES.items():
         with tempfile.TemporaryDirectory() as directory:
             log = Path(directory, "requests.csv")
-            requests = REQUESTS.format(rows=int(rows))
+            requests = REQUESTS.format(rows=int(rows), interval_ms=shape.interval_ms, order=shape.order)
             seconds_and_mib(duckdb(f"copy (select {shape.columns} from ({requests})) to '{log}' ({shape.options})"))
             ours = [binary, "table", str(log), "--each-row", "request", "--columns", f"time={shape.time}"]
             theirs = duckdb(
