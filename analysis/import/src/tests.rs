@@ -60,6 +60,45 @@ fn lines() -> impl Strategy<Value = (Vec<Vec<u8>>, Option<usize>)> {
     })
 }
 
+/// The last rows of a log, which contradict what its first rows suggest.
+#[derive(Clone, Debug)]
+struct LateChange {
+    /// The cells of `latency_ms,op,status,retries`.
+    rows: Vec<String>,
+    /// The columns that split the whole log.
+    labels: &'static [&'static str],
+    configurations: usize,
+    /// What the `1.250` of the first rows means.
+    latency_ms: f64,
+}
+
+fn late_changes() -> Vec<LateChange> {
+    let change = |rows: &[&str], labels, configurations, latency_ms| LateChange {
+        rows: rows.iter().map(|row| (*row).to_owned()).collect(),
+        labels,
+        configurations,
+        latency_ms,
+    };
+    let retried = [
+        "1,send,200,1",
+        "1,send,200,2",
+        "1,read,200,2",
+        "1,read,200,3",
+    ];
+    let many_operations = LateChange {
+        rows: (0..MAX_TRIALS)
+            .map(|nth| format!("1,get{nth},200,0"))
+            .collect(),
+        ..change(&[], &[], 1, 1.25)
+    };
+    vec![
+        change(&["1,send,503,0"], &["op", "status"], 3, 1.25),
+        change(&retried, &["op"], 2, 1.25),
+        change(&["\"7,5\",send,200,0"], &["op"], 2, 1250.0),
+        many_operations,
+    ]
+}
+
 fn read(
     paths: &[PathBuf],
     choices: &Choices,
@@ -123,5 +162,34 @@ proptest! {
             let rows = in_blocks.unwrap().requests.unwrap().rows;
             prop_assert_eq!(rows.iter().map(|row| row.requests).sum::<usize>(), written);
         }
+    }
+
+    #[test]
+    fn the_last_rows_of_a_log_decide_its_labels_too(
+        change in select(late_changes()),
+        early_rows in 80..200_usize,
+        block_bytes in 1..2_000_usize,
+    ) {
+        let early = (0..early_rows).map(|nth| format!("1.250,{},200,0", ["send", "read"][nth % 2]));
+        let mut text = "start,latency_ms,op,status,retries\n".to_owned();
+        for (cells, start) in zip(early.chain(change.rows.clone()), 1_772_366_400_000_u64..) {
+            text += &format!("{start},{cells}\n");
+        }
+        let directory = tempfile::tempdir().unwrap();
+        let paths = [directory.path().join("log.csv")];
+        fs::write(&paths[0], text).unwrap();
+        let mut choices: Choices = "time=start".parse().unwrap();
+        choices.each_row = Some(RowKind::Request);
+        let log = read(&paths, &choices, block_bytes, 3).unwrap();
+        let whole = read(&paths, &choices, 1 << 20, 1).unwrap();
+        prop_assert_eq!(format!("{log:?}"), format!("{whole:?}"));
+
+        let labels: Vec<&str> = having(&log.columns, Meaning::is_setting).map(|label| label.name.as_str()).collect();
+        prop_assert_eq!(labels, change.labels);
+        prop_assert_eq!(log.configurations.len(), change.configurations);
+        let p50 = having(&log.columns, |meaning| meaning == Meaning::P50).next().unwrap();
+        prop_assert_eq!(p50.numbers[0], Some(change.latency_ms));
+        let rows = log.requests.unwrap().rows;
+        prop_assert_eq!(rows.iter().map(|row| row.requests).sum::<usize>(), early_rows + change.rows.len());
     }
 }
