@@ -10,7 +10,7 @@
 //! | `outcome_columns.rs`, `failures.rs`, `outcome_labels.rs` | which requests failed, step by step |
 //! | `status_conflicts.rs` | successes with the HTTP status of an error |
 //! | `jmeter.rs`, `k6.rs` | the fixed meanings of the columns of JMeter and k6 |
-//! | `stamps.rs`, `starts.rs`, `timeline.rs`, `gaps.rs`, `throughput.rs` | the throughput, step by step |
+//! | `stamps.rs`, `starts.rs`, `timeline.rs`, `slots.rs`, `gaps.rs`, `throughput.rs` | the throughput, step by step |
 //! | `aggregates.rs` | the totals of a log's configurations |
 //! | `span.rs` | spans of time |
 //! | `pooling.rs` | a log without its guessed split |
@@ -30,6 +30,7 @@ pub(crate) mod pooling;
 pub(crate) mod request_labels;
 pub(crate) mod requests;
 pub(crate) mod roles;
+pub(crate) mod slots;
 pub(crate) mod span;
 pub(crate) mod stamps;
 pub(crate) mod starts;

@@ -10,6 +10,7 @@ use rustc_hash::FxHashMap;
 
 use crate::error::Refusal;
 use crate::line::Line;
+use crate::logs::slots::Slots;
 use crate::logs::span::{self, SECOND_NS, Span};
 use crate::{MAX_CONFIGURATIONS, greatest_common_divisor};
 
@@ -75,16 +76,14 @@ struct BusyTime {
 /// The file that is being read.
 struct OpenFile {
     requests: Vec<usize>,
-    /// For each row, its latest requests with the same slot and trial, as one. They are not recorded yet, so most requests need no lookup.
-    latest: Vec<Option<Request>>,
     minutes: Vec<BusyTime>,
+    /// The positions of the first `minutes`, by their numbers. It is completed only when a request goes back in time.
     minute_positions: FxHashMap<u64, usize>,
     /// The position of the latest request's minute.
     latest_minute: usize,
-    /// By row and number.
-    slots: FxHashMap<(usize, u64), Span>,
-    /// A slot lasts 2 to the power of this many seconds.
-    slot_doublings: u32,
+    /// No minute from this number on has a request so far.
+    unused_minute: u64,
+    slots: Slots,
     /// By row and trial. `None` if there were too many, so that they explain no gap.
     trials: Option<FxHashMap<(usize, u64), Span>>,
     step_s: u64,
@@ -121,33 +120,19 @@ impl Timeline {
         let file = &mut self.current;
         if file.requests.len() <= request.row {
             file.requests.resize(request.row + 1, 0);
-            file.latest.resize(request.row + 1, None);
         }
         file.requests[request.row] += 1;
         file.add_to_step(request.logged_ns);
-        let key = |request: &Request| (slot(request, file.slot_doublings), request.trial);
-        match &mut file.latest[request.row] {
-            Some(latest) if key(latest) == key(&request) => {
-                latest.in_flight = latest.in_flight.hull(request.in_flight);
-            }
-            latest => {
-                if let Some(earlier) = latest.replace(request) {
-                    file.record(earlier, self.max_file_slots);
-                }
-            }
-        }
+        file.slots
+            .add(request.row, request.in_flight, self.max_file_slots);
+        file.add_to_trial(request, self.max_file_slots);
         self.add_to_minute(request.in_flight, line)
     }
 
     #[inline]
     fn add_to_minute(&mut self, span: Span, line: &Line) -> Result<(), Refusal> {
         let file = &mut self.current;
-        let number = span.start_ns / MAX_IDLE_NS;
-        let latest = file.minutes.get(file.latest_minute);
-        if latest.is_none_or(|latest| latest.span.start_ns / MAX_IDLE_NS != number) {
-            let position = file.minute_positions.entry(number);
-            file.latest_minute = *position.or_insert(file.minutes.len());
-        }
+        file.latest_minute = file.find_minute(span.start_ns / MAX_IDLE_NS);
         if let Some(minute) = file.minutes.get_mut(file.latest_minute) {
             minute.span = minute.span.hull(span);
             return Ok(());
@@ -162,19 +147,11 @@ impl Timeline {
     }
 
     pub(crate) fn end_file(&mut self) {
-        for latest in take(&mut self.current.latest).into_iter().flatten() {
-            self.current.record(latest, self.max_file_slots);
-        }
         let file = take(&mut self.current);
-        let slots = file.slots.into_iter();
         let trials = file.trials.into_iter().flatten();
-        let mut slots = by_row(slots.map(|((row, _), span)| (row, span)));
-        for spans in &mut slots {
-            spans.sort_unstable_by_key(|span| span.start_ns);
-        }
         self.files.push(FileTimes {
             requests: file.requests,
-            slots,
+            slots: file.slots.finish(self.max_file_slots),
             trials: by_row(trials.map(|((row, trial), span)| (row, (trial, span)))),
             pauses: pauses(file.minutes),
             step_s: file.step_s,
@@ -186,12 +163,11 @@ impl Default for OpenFile {
     fn default() -> OpenFile {
         OpenFile {
             requests: Vec::new(),
-            latest: Vec::new(),
             minutes: Vec::new(),
             minute_positions: FxHashMap::default(),
             latest_minute: 0,
-            slots: FxHashMap::default(),
-            slot_doublings: 0,
+            unused_minute: 0,
+            slots: Slots::default(),
             trials: Some(FxHashMap::default()),
             step_s: MINUTE_S,
         }
@@ -207,24 +183,27 @@ impl OpenFile {
         }
     }
 
-    /// Extends the spans that contain a request.
-    fn record(&mut self, request: Request, max_slots: usize) {
-        self.add_to_slot(request, max_slots);
-        self.add_to_trial(request, max_slots);
-    }
-
-    fn add_to_slot(&mut self, request: Request, max_slots: usize) {
-        let number = slot(&request, self.slot_doublings);
-        extend(&mut self.slots, (request.row, number), request.in_flight);
-        while self.slots.len() > max_slots {
-            self.slot_doublings += 1;
-            let short_slots: Vec<_> = self.slots.drain().collect();
-            for ((row, number), span) in short_slots {
-                extend(&mut self.slots, (row, number / 2), span);
-            }
+    /// Returns the position of a minute, or the position at which to add it.
+    #[inline]
+    fn find_minute(&mut self, number: u64) -> usize {
+        let number_of = |minute: &BusyTime| minute.span.start_ns / MAX_IDLE_NS;
+        if number >= self.unused_minute {
+            self.unused_minute = number + 1;
+            return self.minutes.len();
+        } else if self.minutes.get(self.latest_minute).map(number_of) == Some(number) {
+            return self.latest_minute;
         }
+        for position in self.minute_positions.len()..self.minutes.len() {
+            self.minute_positions
+                .insert(number_of(&self.minutes[position]), position);
+        }
+        self.minute_positions
+            .get(&number)
+            .copied()
+            .unwrap_or(self.minutes.len())
     }
 
+    #[inline]
     fn add_to_trial(&mut self, request: Request, max_trials: usize) {
         if let Some(trial) = request.trial
             && let Some(trials) = &mut self.trials
@@ -235,11 +214,6 @@ impl OpenFile {
             }
         }
     }
-}
-
-/// Returns the number of a request's slot.
-fn slot(request: &Request, doublings: u32) -> u64 {
-    (request.in_flight.start_ns / SECOND_NS) >> doublings
 }
 
 /// Extends the span of a key, so that it contains `span`.
