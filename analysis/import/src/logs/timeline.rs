@@ -2,7 +2,6 @@
 //! result, and no time of a single request is kept.
 
 use std::cmp::max_by_key;
-use std::collections::hash_map::Entry;
 use std::hash::Hash;
 use std::iter::zip;
 use std::mem::take;
@@ -11,6 +10,7 @@ use rustc_hash::FxHashMap;
 
 use crate::error::Refusal;
 use crate::line::Line;
+use crate::logs::slots::Slots;
 use crate::logs::span::{self, SECOND_NS, Span};
 use crate::{MAX_CONFIGURATIONS, greatest_common_divisor};
 
@@ -76,13 +76,14 @@ struct BusyTime {
 /// The file that is being read.
 struct OpenFile {
     requests: Vec<usize>,
-    /// For each row, its latest requests that start in the same second, as one. So most requests need no lookup.
-    latest: Vec<Option<Request>>,
-    minutes: FxHashMap<u64, BusyTime>,
-    /// By row and number.
-    slots: FxHashMap<(usize, u64), Span>,
-    /// A slot lasts 2 to the power of this many seconds.
-    slot_doublings: u32,
+    minutes: Vec<BusyTime>,
+    /// The positions of the first `minutes`, by their numbers. It is completed only when a request goes back in time.
+    minute_positions: FxHashMap<u64, usize>,
+    /// The position of the latest request's minute.
+    latest_minute: usize,
+    /// No minute from this number on has a request so far.
+    unused_minute: u64,
+    slots: Slots,
     /// By row and trial. `None` if there were too many, so that they explain no gap.
     trials: Option<FxHashMap<(usize, u64), Span>>,
     step_s: u64,
@@ -119,63 +120,40 @@ impl Timeline {
         let file = &mut self.current;
         if file.requests.len() <= request.row {
             file.requests.resize(request.row + 1, 0);
-            file.latest.resize(request.row + 1, None);
         }
         file.requests[request.row] += 1;
         file.add_to_step(request.logged_ns);
-        let key = |request: &Request| (request.in_flight.start_ns / SECOND_NS, request.trial);
-        match &mut file.latest[request.row] {
-            Some(latest) if key(latest) == key(&request) => {
-                latest.in_flight = latest.in_flight.hull(request.in_flight);
-                Ok(())
-            }
-            latest => {
-                let mut both = latest.replace(request).into_iter().chain([request]);
-                both.try_for_each(|request| self.record(request, line))
-            }
-        }
+        file.slots
+            .add(request.row, request.in_flight, self.max_file_slots);
+        file.add_to_trial(request, self.max_file_slots);
+        self.add_to_minute(request.in_flight, line)
     }
 
-    /// Extends the spans that contain a request. It does no harm to record a request again.
-    fn record(&mut self, request: Request, line: &Line) -> Result<(), Refusal> {
+    #[inline]
+    fn add_to_minute(&mut self, span: Span, line: &Line) -> Result<(), Refusal> {
         let file = &mut self.current;
-        file.add_to_slot(request, self.max_file_slots);
-        file.add_to_trial(request, self.max_file_slots);
-        let span = request.in_flight;
-        match file.minutes.entry(span.start_ns / MAX_IDLE_NS) {
-            Entry::Occupied(entry) => {
-                let minute = entry.into_mut();
-                minute.span = minute.span.hull(span);
-            }
-            Entry::Vacant(entry) => {
-                self.minute_count += 1;
-                if self.minute_count > MAX_MINUTES {
-                    return Err(Refusal::TooManyMinutes(MAX_MINUTES, line.clone()));
-                }
-                let first_line = line.clone();
-                entry.insert(BusyTime { span, first_line });
-            }
+        file.latest_minute = file.find_minute(span.start_ns / MAX_IDLE_NS);
+        if let Some(minute) = file.minutes.get_mut(file.latest_minute) {
+            minute.span = minute.span.hull(span);
+            return Ok(());
         }
+        self.minute_count += 1;
+        if self.minute_count > MAX_MINUTES {
+            return Err(Refusal::TooManyMinutes(MAX_MINUTES, line.clone()));
+        }
+        let first_line = line.clone();
+        file.minutes.push(BusyTime { span, first_line });
         Ok(())
     }
 
     pub(crate) fn end_file(&mut self) {
-        for latest in take(&mut self.current.latest).into_iter().flatten() {
-            // Its minute is counted already, so this cannot exceed the limit.
-            self.record(latest, &Line::default()).ok();
-        }
         let file = take(&mut self.current);
-        let slots = file.slots.into_iter();
         let trials = file.trials.into_iter().flatten();
-        let mut slots = by_row(slots.map(|((row, _), span)| (row, span)));
-        for spans in &mut slots {
-            spans.sort_unstable_by_key(|span| span.start_ns);
-        }
         self.files.push(FileTimes {
             requests: file.requests,
-            slots,
+            slots: file.slots.finish(self.max_file_slots),
             trials: by_row(trials.map(|((row, trial), span)| (row, (trial, span)))),
-            pauses: pauses(file.minutes.into_values().collect()),
+            pauses: pauses(file.minutes),
             step_s: file.step_s,
         });
     }
@@ -185,10 +163,11 @@ impl Default for OpenFile {
     fn default() -> OpenFile {
         OpenFile {
             requests: Vec::new(),
-            latest: Vec::new(),
-            minutes: FxHashMap::default(),
-            slots: FxHashMap::default(),
-            slot_doublings: 0,
+            minutes: Vec::new(),
+            minute_positions: FxHashMap::default(),
+            latest_minute: 0,
+            unused_minute: 0,
+            slots: Slots::default(),
             trials: Some(FxHashMap::default()),
             step_s: MINUTE_S,
         }
@@ -204,18 +183,27 @@ impl OpenFile {
         }
     }
 
-    fn add_to_slot(&mut self, request: Request, max_slots: usize) {
-        let number = (request.in_flight.start_ns / SECOND_NS) >> self.slot_doublings;
-        extend(&mut self.slots, (request.row, number), request.in_flight);
-        while self.slots.len() > max_slots {
-            self.slot_doublings += 1;
-            let short_slots: Vec<_> = self.slots.drain().collect();
-            for ((row, number), span) in short_slots {
-                extend(&mut self.slots, (row, number / 2), span);
-            }
+    /// Returns the position of a minute, or the position at which to add it.
+    #[inline]
+    fn find_minute(&mut self, number: u64) -> usize {
+        let number_of = |minute: &BusyTime| minute.span.start_ns / MAX_IDLE_NS;
+        if number >= self.unused_minute {
+            self.unused_minute = number + 1;
+            return self.minutes.len();
+        } else if self.minutes.get(self.latest_minute).map(number_of) == Some(number) {
+            return self.latest_minute;
         }
+        for position in self.minute_positions.len()..self.minutes.len() {
+            self.minute_positions
+                .insert(number_of(&self.minutes[position]), position);
+        }
+        self.minute_positions
+            .get(&number)
+            .copied()
+            .unwrap_or(self.minutes.len())
     }
 
+    #[inline]
     fn add_to_trial(&mut self, request: Request, max_trials: usize) {
         if let Some(trial) = request.trial
             && let Some(trials) = &mut self.trials
