@@ -241,6 +241,11 @@ impl Column {
         self.texts.iter().any(|text| *text != self.texts[0])
     }
 
+    /// Whether all requests with the same labels have the same cell.
+    pub(crate) fn is_constant_in_group(&self) -> bool {
+        self.meaning.is_setting() || !self.varies()
+    }
+
     /// Whether the rows of one of the groups differ in this column.
     pub fn varies_in(&self, groups: &[Vec<usize>]) -> bool {
         let mut neighbours = groups.iter().flat_map(|rows| rows.windows(2));

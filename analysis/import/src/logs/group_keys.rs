@@ -14,7 +14,7 @@ use crate::text::rows::{Row, Rows};
 /// The first request of a group.
 pub(crate) struct FirstRequest {
     pub(crate) line: Line,
-    /// One for each column.
+    /// One for each column. A cell that varies within its group is left empty, because it may be long.
     pub(crate) cells: Vec<String>,
 }
 
@@ -102,7 +102,10 @@ impl GroupKeys {
             return Err(Refusal::TooManyGroups(MAX_CONFIGURATIONS, names.collect()));
         }
         self.group_by_key.insert(self.key.clone(), group);
-        let cells = (0..columns.len()).map(|at| row.cell(at).to_owned());
+        let cells = columns.iter().enumerate().map(|(at, column)| {
+            let text = column.is_constant_in_group().then(|| row.cell(at));
+            text.unwrap_or_default().to_owned()
+        });
         self.first_requests.push(FirstRequest {
             line: line.clone(),
             cells: cells.collect(),

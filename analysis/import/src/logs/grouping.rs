@@ -229,7 +229,7 @@ impl Grouping {
     pub(crate) fn reduce(self) -> Result<Reduced, Refusal> {
         let mut columns = self.columns;
         for (at, column) in columns.iter_mut().enumerate() {
-            let is_constant_in_group = column.meaning.is_setting() || !column.varies();
+            let is_constant_in_group = column.is_constant_in_group();
             column.texts.clear();
             column.lines.clear();
             for first in &self.keys.first_requests {
