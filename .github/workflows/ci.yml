@@ -12,7 +12,7 @@ env:
   RUSTUP_TOOLCHAIN: 1.100.1
 
 jobs:
-  # The tests that start replicas or measure time.
+  # The tests that start replica processes, or have tight bounds on time.
   processes:
     runs-on: ubuntu-24.04
     timeout-minutes: 60

@@ -318,6 +318,7 @@ impl Configuration<'_> {
         }
     }
 
+    /// ⚠ A setting that this states although it is not notable must be in [`STATED_WITH_DEFAULTS`].
     fn on_setting(&self, setting: Setting) -> Option<Statement> {
         let row = self.group.config();
         // A stored name may have a checksum where the label has the times.
