@@ -365,3 +365,22 @@ fn the_paper_credits_telegraft_and_names_the_questions_without_data() {
         assert!(text.contains("telegraft bench exam"), "{name}: {text}");
     }
 }
+
+#[test]
+fn no_heading_parts_a_system_from_the_row_that_it_is_compared_with() {
+    let peers = Path::new(env!("CARGO_MANIFEST_DIR")).join("../results/peers");
+    let out = tempfile::tempdir().unwrap();
+    crate::write_default_paper(&[crate::measured("exam"), peers], out.path()).unwrap();
+    let file = fs::read_to_string(out.path().join("generated/peers/table-summary.tex")).unwrap();
+    let table = first_tabular(&file);
+    let lines = Vec::from_iter(table.lines());
+    let etcd = lines
+        .array_windows()
+        .filter(|[_, row]| row.starts_with("etcd &"));
+    let above = Vec::from_iter(etcd.map(|[above, _]| above));
+    assert!(above.len() > 3, "{table}");
+    assert!(
+        above.iter().all(|row| row.starts_with("telegraft &")),
+        "{table}"
+    );
+}

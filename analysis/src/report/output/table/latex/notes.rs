@@ -5,6 +5,9 @@ use super::macro_name;
 use crate::prose::{join_non_empty, text_if};
 use crate::report::document::{ShortNotes, Table, Text};
 
+/// Longer notes fill many lines, which are hard to read if they are centred.
+const MAX_CENTRED_CHARS: usize = 320;
+
 /// The notes of a table.
 pub(super) struct Notes {
     /// The beginning of the names of its macros.
@@ -56,8 +59,13 @@ impl Notes {
             !set_up.is_empty(),
             format!("\\ifdefined\\{prefix}Marks\\else\n{set_up}\\par\n\\fi\n"),
         );
+        let alignment = if self.chars() > MAX_CENTRED_CHARS {
+            "raggedright"
+        } else {
+            "centering"
+        };
         format!(
-            "\\par\\smallskip\n\\begin{{minipage}}{{\\linewidth}}\n\\centering\\footnotesize\n{set_up}\
+            "\\par\\smallskip\n\\begin{{minipage}}{{\\linewidth}}\n\\{alignment}\\footnotesize\n{set_up}\
              \\providecommand{{\\{prefix}Note}}{{{trials}}}\n\
              \\providecommand{{\\{prefix}Marks}}{{{marks}}}\n\
              \\{prefix}Note\\par\n\\{prefix}Marks\\par\n\\end{{minipage}}\n"

@@ -10,6 +10,9 @@ use crate::report::document::UNKNOWN;
 /// A line with more labels names only those that differ from the most common value.
 const MAX_LISTED_LABELS: usize = 4;
 
+/// Values that many settings have.
+const BARE_WORDS: [&str; 3] = ["none", "on", "off"];
+
 /// Separates the parts of a heading.
 const PART_END: &str = ";";
 
@@ -31,12 +34,14 @@ impl RowHeadings {
         }
     }
 
-    /// A number alone would say nothing, so it gets the name of its column.
+    /// A number or a word such as `none` would say nothing alone, so it gets the name of its column.
     fn listed(labels: &[&GridColumn], row_count: usize) -> RowHeadings {
         let heading = |row: usize| {
             let known = labels.iter().filter(|label| !label.cells[row].is_dash());
             let parts = known.map(|label| match &label.cells[row] {
-                cell if cell.is_numeral() => named(label, cell),
+                cell if cell.is_numeral() || BARE_WORDS.contains(&&*cell.text) => {
+                    named(label, cell)
+                }
                 cell => cell.clone(),
             });
             or_dash(parts.collect())

@@ -17,6 +17,7 @@ use super::floats::MAX_LINES;
 use super::grid::{Grid, GridColumn, IntervalPosition, interval_count};
 use super::panel::{Panel, SizedColumn, min_width};
 use super::row_headings::RowHeadings;
+use crate::lists::distinct;
 use crate::report::document::{ColumnKind, Table};
 
 /// A table with more rows is not transposed.
@@ -44,6 +45,24 @@ impl<'a> SizedGrid<'a> {
             labels: grid.labels.iter().map(SizedColumn::new).collect(),
             values: grid.values.iter().map(SizedColumn::new).collect(),
         }
+    }
+
+    /// Returns the sets of labels that may become lines above their rows. The first label goes first. Then follow
+    /// either the widest ones, or those that change least often, which keep related rows together.
+    fn movable_labels(&self) -> Vec<Vec<usize>> {
+        let mut by_width: Vec<usize> = (0..self.labels.len()).collect();
+        by_width.sort_by_key(|at| (*at > 0, Reverse(self.labels[*at].width)));
+        let mut by_changes = by_width.clone();
+        let runs = |at: usize| self.grid.labels[at].cells.chunk_by(PartialEq::eq).count();
+        by_changes.sort_by_cached_key(|at| (*at > 0, runs(*at)));
+        let sets = (0..=self.labels.len()).flat_map(|count| {
+            [&by_width, &by_changes].map(|order| {
+                let mut set = order[..count].to_vec();
+                set.sort_unstable();
+                set
+            })
+        });
+        distinct(sets)
     }
 }
 
@@ -77,7 +96,7 @@ impl Grids {
 impl<'a> Shape<'a> {
     pub(super) fn choose(grids: &'a Grids, line_width: usize) -> Shape<'a> {
         let plain = SizedGrid::new(&grids.upright[0]);
-        let mut best = Shape::new(&plain, 0, line_width);
+        let mut best = Shape::new(&plain, &[], line_width);
         if matches!(&best.panels[..], [only] if only.fits_unwrapped() && only.lines() <= MAX_LINES)
         {
             return best;
@@ -86,15 +105,15 @@ impl<'a> Shape<'a> {
         if let Some(list) = &grids.transposed
             && best.grid.row_count == 1
         {
-            let list = Shape::new(&SizedGrid::new(list), 0, line_width);
+            let list = Shape::new(&SizedGrid::new(list), &[], line_width);
             if list.panels.iter().all(|panel| panel.excess() == 0) {
                 return list;
             }
         }
         let others = grids.upright[1..].iter().chain(&grids.transposed);
         for grid in [plain].into_iter().chain(others.map(SizedGrid::new)) {
-            for moved_labels in 0..=grid.labels.len() {
-                let shape = Shape::new(&grid, moved_labels, line_width);
+            for moved_labels in grid.movable_labels() {
+                let shape = Shape::new(&grid, &moved_labels, line_width);
                 if shape.is_better_than(&best) {
                     best = shape;
                 }
@@ -103,17 +122,15 @@ impl<'a> Shape<'a> {
         best
     }
 
-    /// The first label becomes a line above its rows, and then the widest ones, up to `moved_labels`.
-    fn new(sized: &SizedGrid<'a>, moved_labels: usize, line_width: usize) -> Shape<'a> {
+    /// The labels at `moved_labels` become lines above their rows.
+    fn new(sized: &SizedGrid<'a>, moved_labels: &[usize], line_width: usize) -> Shape<'a> {
         let SizedGrid {
             grid,
             labels,
             values,
         } = sized;
-        let mut order: Vec<usize> = (0..labels.len()).collect();
-        order.sort_by_key(|at| (*at > 0, Reverse(labels[*at].width)));
         let (moved, kept): (Vec<usize>, Vec<usize>) =
-            (0..labels.len()).partition(|at| order[..moved_labels].contains(at));
+            (0..labels.len()).partition(|at| moved_labels.contains(at));
         let moved: Vec<&GridColumn> = moved.iter().map(|at| &grid.labels[*at]).collect();
         let mut kept: Vec<SizedColumn<'a>> = kept.iter().map(|at| labels[*at].clone()).collect();
         let headings = Rc::new(RowHeadings::new(&moved, grid.row_count));
