@@ -237,6 +237,12 @@ fn note_replaces_the_trials_and_marks_replaces_the_set_up_and_the_warnings() {
         let text = typeset(dir.path(), &preamble);
         let words = ["trials", "clients", "distorted", "Drei", "Last"];
         assert_eq!(words.map(|word| text.contains(word)), expected, "{text}");
+        let names_intervals = usize::from(!preamble.contains(marks));
+        assert_eq!(
+            text.matches("parentheses").count(),
+            names_intervals,
+            "{text}"
+        );
     }
 }
 
@@ -253,5 +259,20 @@ fn a_long_set_up_keeps_no_rule_without_its_exceptions() {
     }
     for words in ["128-byte", "90-byte"] {
         assert!(whole.contains(words) && !printed.contains(words), "{words}");
+    }
+}
+
+#[test]
+fn a_table_of_trials_prints_that_its_latencies_are_geometric_means() {
+    for (metric, is_printed) in [("p99_ms", true), ("throughput", false)] {
+        let dir = tempfile::tempdir().unwrap();
+        let paths = [dir.path().join("trials.csv")];
+        let rows = "3,1,10\n3,2,12\n3,3,11\n5,1,20\n5,2,22\n5,3,21\n";
+        fs::write(&paths[0], format!("replicas,trial,{metric}\n{rows}")).unwrap();
+        let out = dir.path().join("report");
+        let report = ForeignReport::of_tables(&paths, &Choices::default()).unwrap();
+        report.write(&out).unwrap();
+        let latex = without_comments(&fs::read_to_string(out.join("tables/summary.tex")).unwrap());
+        assert_eq!(latex.contains("geometric means"), is_printed, "{latex}");
     }
 }

@@ -20,7 +20,7 @@ pub(crate) use flags::Flag;
 pub(crate) use layout::OPEN_PLOTS;
 pub(crate) use notes::{MIN_STEAL, Note, NoteKind, OutputKind, RowFacts, Shown, steal_amount};
 pub(crate) use rounding::Rounded;
-pub(crate) use short_notes::{Mark, ShortNotes};
+pub(crate) use short_notes::{GEOMETRIC_MEANS, Mark, ShortNotes};
 pub(crate) use table::{
     BEYOND_TIMEOUT, Cell, Column, ColumnGroup, ColumnKind, FEW_SAMPLES, MARK, Table, UNKNOWN,
     are_unknown,

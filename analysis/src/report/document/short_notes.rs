@@ -16,6 +16,9 @@ const MAX_NAMED_CAUSES: usize = 2;
 /// The signs before a number that is only a lower bound.
 const LOWER_BOUND_SIGNS: [char; 2] = ['≥', '>'];
 
+/// For a table whose latencies are not percentiles of all operations.
+pub(crate) const GEOMETRIC_MEANS: &str = "Latencies are geometric means over trials.";
+
 /// What a table prints below its last row.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct ShortNotes {
@@ -61,6 +64,12 @@ impl Table {
             marks: self.marks(),
             caveats: equal_caveats.map(|mut same| same.swap_remove(0)).collect(),
         }
+    }
+
+    /// Prints a fact of the caption that changes what a value means.
+    pub(crate) fn print_caveat(&mut self, caveat: &str) {
+        let printed = Text::default().printed_as([ShortNote::Caveat(caveat.to_owned())]);
+        self.caption = std::mem::take(&mut self.caption).then(printed);
     }
 
     /// Returns the caption, the notes and the conditions in full.
@@ -154,7 +163,10 @@ fn reason(flags: &[Flag]) -> String {
         _ => reasons(&distortions.into_iter().map(Doubt::from).collect::<Vec<_>>()),
     };
     let others = flags.iter().filter(|flag| flag.distortion().is_none());
-    phrases.extend(others.map(Flag::to_string));
+    phrases.extend(others.map(|flag| match flag {
+        Flag::FewSamples => format!("{flag}, so the maximum"),
+        _ => flag.to_string(),
+    }));
     let concerns_baseline = flags
         .iter()
         .any(|flag| matches!(flag, Flag::DistortedReference(_)));

@@ -13,7 +13,7 @@ use super::figures::{
 use super::{UserContext, UserDataset, notes};
 use crate::number::mean;
 use crate::prose::text_if;
-use crate::report::document::{Cell, Column, Flag, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Flag, GEOMETRIC_MEANS, Table, TableId, Text};
 
 const SINGLE_TRIAL_CAPTION: &str =
     "Each configuration has one trial. Confidence intervals and significance tests need three.";
@@ -53,6 +53,10 @@ pub(super) fn results(context: &UserContext<'_>) -> Vec<Table> {
     let mut outcomes = outcome_measures(table);
     outcomes.retain(|outcome| !outcome.column.is_constant());
     let mut summary = Builder::new(context, TableId::Summary, caption);
+    let mut meanings = table.columns.iter().map(|column| column.meaning);
+    if caption == TRIALS_CAPTION && meanings.any(Meaning::is_latency) {
+        summary.table.print_caveat(GEOMETRIC_MEANS);
+    }
     summary.add_counts();
     summary.add_estimates(&measures[..1]);
     summary.add_means(&outcomes);

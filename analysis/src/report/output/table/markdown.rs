@@ -93,7 +93,7 @@ mod tests {
             table.row(vec![Cell::text(run), left, marked(right)]);
         }
         let text = table.markdown_to_hand_in();
-        assert!(text.contains("samples: one, right."), "{text}");
+        assert!(text.contains("maximum: one, right."), "{text}");
         assert!(text.contains("left out: one, left; two."), "{text}");
     }
 

@@ -16,7 +16,9 @@ use crate::plots::Colour;
 use crate::plots::sweep::{self, Quantity};
 use crate::prose::{span, text_if};
 use crate::report::context::{Context, MAIN_CLUSTER_SIZE};
-use crate::report::document::{Cell, Column, Figure, Table, TableId, Text, doubts};
+use crate::report::document::{
+    Cell, Column, Figure, GEOMETRIC_MEANS, Table, TableId, Text, doubts,
+};
 use crate::report::sections::figures::{bar, latency_figure};
 use crate::report::sections::summary::Summary;
 use crate::report::wording::captions::excluded_runs_note;
@@ -331,6 +333,7 @@ impl<'c, 'a> Versions<'c, 'a> {
     pub(crate) fn table(&self) -> Table {
         let [before, after] = self.names();
         let mut table = (self.context).table(TableId::Versions, CAPTION, &self.groups(), &COLUMNS);
+        table.print_caveat(GEOMETRIC_MEANS);
         table.caveats = self.caveats();
         let groups: Vec<_> = self.pairs.iter().flat_map(|pair| pair.all_trials).collect();
         table.notes = excluded_runs_note(&groups).into_iter().collect();
@@ -394,12 +397,11 @@ impl<'c, 'a> Versions<'c, 'a> {
         });
         let load = Text::plain(format!(" The workload is {}.", pair.load(self.context)));
         let note = load.then(trials::in_caption(&[&pair.after]));
-        let caption = "Latencies are geometric means over trials.";
         latency_figure(
             self.context,
             &Scope::with_differences(),
             plot,
-            caption,
+            GEOMETRIC_MEANS,
             &pair.all_trials,
         )
         .with_note(note)

@@ -59,13 +59,21 @@ impl Notes {
             !set_up.is_empty(),
             format!("\\ifdefined\\{prefix}Marks\\else\n{set_up}\\par\n\\fi\n"),
         );
+        // An author's note alone must not leave the intervals without a name.
+        let intervals = text_if(
+            !intervals.is_empty(),
+            format!(
+                "\\ifdefined\\{prefix}Note\\ifdefined\\{prefix}Marks\\else\n{}\\par\n\\fi\\fi\n",
+                prose(&Text::plain(intervals))
+            ),
+        );
         let alignment = if self.chars() > MAX_CENTRED_CHARS {
             "raggedright"
         } else {
             "centering"
         };
         format!(
-            "\\par\\smallskip\n\\begin{{minipage}}{{\\linewidth}}\n\\{alignment}\\footnotesize\n{set_up}\
+            "\\par\\smallskip\n\\begin{{minipage}}{{\\linewidth}}\n\\{alignment}\\footnotesize\n{set_up}{intervals}\
              \\providecommand{{\\{prefix}Note}}{{{trials}}}\n\
              \\providecommand{{\\{prefix}Marks}}{{{marks}}}\n\
              \\{prefix}Note\\par\n\\{prefix}Marks\\par\n\\end{{minipage}}\n"
