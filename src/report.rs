@@ -210,6 +210,8 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
             args.report.text(draft, footer)
         }
     })?;
+    // The process ends now, and freeing a large report takes time.
+    std::mem::forget(draft);
     if !args.quiet && (args.out.is_some() || args.directories.len() > 1) {
         say!("Report: {}", out.join("report.md").display());
     }

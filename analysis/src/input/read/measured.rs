@@ -37,10 +37,10 @@ pub(super) fn read(
     directory: &mut Directory,
     drawn: &BTreeSet<usize>,
 ) -> BTreeMap<usize, Completions> {
+    let packed = std::mem::take(&mut directory.packed);
     let Some(dir) = &directory.dir else {
         return BTreeMap::new();
     };
-    let mut packed_problems = Vec::new();
     let intervals = || {
         let mut reader = SecondsReader::new(directory, drawn, IntervalRow::FILE);
         let problems = stream::<IntervalRow>(dir, |line, row| reader.add_interval_row(line, &row));
@@ -55,13 +55,15 @@ pub(super) fn read(
         reader.finish(problems)
     };
     let decode = || -> Vec<RunHistograms> {
-        let packed = read_packed(dir, &directory.run_index_by_id, &mut packed_problems);
-        let runs = directory.runs.par_iter().enumerate();
-        runs.map(|(index, run)| RunHistograms::read(dir, run, packed.get(&index)))
-            .collect()
+        let read = |(index, run): (usize, &Run)| {
+            let id = &run.config().run_id;
+            let is_first = directory.run_index_by_id.get(id) == Some(&index);
+            RunHistograms::read(dir, run, packed.runs.get(id).filter(|_| is_first))
+        };
+        directory.runs.par_iter().enumerate().map(read).collect()
     };
     let ((intervals, cluster), decoded) = rayon::join(|| rayon::join(intervals, cluster), decode);
-    directory.problems.extend(packed_problems);
+    directory.problems.extend(packed.problems);
     let mut completions = BTreeMap::new();
     for content in [intervals, cluster] {
         directory.problems.extend(content.problems);
@@ -273,29 +275,31 @@ impl<'a> SecondsReader<'a> {
     }
 }
 
-/// Returns the histograms in [`PACKED_LOG`] by the index of their run. Skips runs that `runs.csv`
-/// lacks.
-fn read_packed(
-    dir: &ResultDir,
-    run_index_by_id: &HashMap<String, usize>,
-    problems: &mut Vec<Problem>,
-) -> HashMap<usize, RunHistograms> {
-    let mut runs: HashMap<usize, RunHistograms> = HashMap::new();
-    let keep = |interval: HlogInterval| {
-        if let Some((id, tag)) = interval.tag.split_once('/')
-            && let Some(index) = run_index_by_id.get(id)
-        {
-            let run = runs.entry(*index).or_default();
-            run.start = Some(interval.start);
-            run.add(tag, &interval);
-        }
-    };
-    problems.extend(read_optional_hlog(dir, PACKED_LOG, MAX_HLOG_BYTES, keep));
-    runs
+/// The content of [`PACKED_LOG`]. It is empty without that file.
+#[derive(Clone, Debug, Default)]
+pub(super) struct PackedLog {
+    /// By the name of the run.
+    runs: HashMap<String, RunHistograms>,
+    problems: Vec<Problem>,
+}
+
+impl PackedLog {
+    pub(super) fn read(dir: &ResultDir) -> PackedLog {
+        let mut runs: HashMap<String, RunHistograms> = HashMap::new();
+        let keep = |interval: HlogInterval| {
+            if let Some((id, tag)) = interval.tag.split_once('/') {
+                let run = runs.entry(id.to_owned()).or_default();
+                run.start = Some(interval.start);
+                run.add(tag, &interval);
+            }
+        };
+        let problems = read_optional_hlog(dir, PACKED_LOG, MAX_HLOG_BYTES, keep);
+        PackedLog { runs, problems }
+    }
 }
 
 /// The histograms of a whole run.
-#[derive(Clone, Default)]
+#[derive(Clone, Debug, Default)]
 struct RunHistograms {
     start: Option<Duration>,
     /// By tag.

@@ -78,6 +78,8 @@ pub(crate) struct Directory {
     pub(crate) changed_setup_files: Vec<String>,
     /// Why a `runs.csv` that is not empty has no readable run.
     pub(crate) unreadable: Option<Problem>,
+    /// It is read beside the small files, because one thread decodes it all.
+    packed: measured::PackedLog,
     /// The index of the first run with each name. Files other than `runs.csv` have only the name.
     run_index_by_id: HashMap<String, usize>,
     /// Runs that other files name but `runs.csv` lacks, each with its first line there.
@@ -92,7 +94,8 @@ impl Directory {
             directory.read_runs(path);
         } else if !has_only_situations(path) {
             let dir = ResultDir::open(path)?;
-            directory.read_small_files(&dir);
+            let small_files = || directory.read_small_files(&dir);
+            directory.packed = rayon::join(small_files, || measured::PackedLog::read(&dir)).1;
             directory.dir = Some(dir);
         }
         directory.stress = verdicts::read(&mut directory, path);

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::io::Write as _;
 use std::path::Path;
 
 use rayon::prelude::*;
@@ -80,12 +79,13 @@ pub(crate) fn write(
         fs::create_dir(&path).map_err(io_failure("make", &path))?;
     }
     files.par_iter().try_for_each(|(name, content)| {
-        let write = || {
-            let mut file = File::create(staging.path().join(name))?;
-            file.write_all(content)?;
-            file.sync_all()
-        };
-        write().map_err(io_failure("write", &out.join(name)))
+        fs::write(staging.path().join(name), content).map_err(io_failure("write", &out.join(name)))
+    })?;
+    // An fsync after all writes is quicker than one between them.
+    files.par_iter().try_for_each(|(name, _)| {
+        let file = File::options().write(true).open(staging.path().join(name));
+        let synced = file.and_then(|file| file.sync_all());
+        synced.map_err(io_failure("write", &out.join(name)))
     })?;
     for (name, _) in &files {
         let path = out.join(name);
