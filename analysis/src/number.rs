@@ -84,8 +84,8 @@ impl Number {
             }
         };
         // A number that rounds to 0 has no sign.
-        match text.strip_prefix('-') {
-            Some(rest) if !rest.contains(|c: char| matches!(c, '1'..='9')) => rest.to_owned(),
+        match text.as_bytes() {
+            [b'-', ..] if !text.contains(|c: char| matches!(c, '1'..='9')) => text[1..].to_owned(),
             _ => text,
         }
     }
@@ -104,11 +104,15 @@ pub(crate) fn with_ends_apart_from(neutral: f64, [value, low, high]: [Number; 3]
 
 impl fmt::Display for Number {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let digits = self.digits();
-        match digits.strip_prefix('-') {
-            Some(digits) => write!(f, "−{}", group(digits)),
-            None => f.write_str(&group(&digits)),
-        }
+        f.write_str(&with_separators(&self.digits()))
+    }
+}
+
+/// Turns [`Number::digits`] into what readers see, with commas and a true minus sign.
+pub(crate) fn with_separators(digits: &str) -> String {
+    match digits.as_bytes() {
+        [b'-', ..] => format!("−{}", group(&digits[1..])),
+        _ => group(digits),
     }
 }
 

@@ -1,5 +1,7 @@
 //! The reasons for the marks of cells, and their symbols.
 
+use std::borrow::Cow;
+
 use super::doubts::BASELINE;
 use super::{Cell, ColumnKind, Table};
 use crate::groups::distortion::Distortion;
@@ -146,6 +148,14 @@ fn distortion_symbol(distortion: Distortion) -> char {
 }
 
 impl Cell {
+    /// Whether the cell is of a kind that has flags or doubts.
+    pub(crate) fn has_any_mark(&self) -> bool {
+        matches!(
+            self,
+            Cell::Sparse(_) | Cell::PartlyMarked { .. } | Cell::Marked(..) | Cell::Doubted(..)
+        )
+    }
+
     /// Returns the reasons for the cell's mark that have a symbol.
     pub(crate) fn flags(&self) -> Vec<Flag> {
         let flags = match self {
@@ -159,13 +169,16 @@ impl Cell {
                 });
                 doubts.chain(cell.flags()).collect()
             }
-            _ => Vec::new(),
+            _ => return Vec::new(),
         };
         distinct(flags.into_iter().filter(|flag| flag.symbol().is_some()))
     }
 
     /// Returns the symbols of the cell's flags: the signs, and then the letters.
     pub(crate) fn symbols(&self) -> Vec<char> {
+        if !self.has_any_mark() {
+            return Vec::new();
+        }
         let mut symbols = distinct(self.flags().into_iter().filter_map(Flag::symbol));
         symbols.sort_by_key(|symbol| symbol_rank(*symbol));
         symbols
@@ -194,17 +207,30 @@ impl Table {
         labels.count()
     }
 
+    pub(super) fn cells_with_marks(&self) -> Vec<&Cell> {
+        let mut cells = Vec::new();
+        for row in &self.rows {
+            for cell in row {
+                if cell.has_any_mark() {
+                    cells.push(cell);
+                }
+            }
+        }
+        cells
+    }
+
     /// Moves each flag that all values of a row have to the row's last label.
-    pub(crate) fn with_row_marks(&self) -> Table {
+    pub(crate) fn with_row_marks(&self) -> Cow<'_, Table> {
         let labels = self.label_columns();
-        let mut table = self.clone();
-        for row in &mut table.rows {
+        let mut table = Cow::Borrowed(self);
+        for (nth, row) in self.rows.iter().enumerate() {
             let is_known = |at: &usize| row[*at] != Cell::Unknown;
             let is_value = |at: &usize| self.columns[*at].kind == ColumnKind::Number;
-            let values: Vec<usize> = (labels..row.len())
-                .filter(is_value)
-                .filter(is_known)
-                .collect();
+            let values = (labels..row.len()).filter(is_value).filter(is_known);
+            if !values.clone().all(|at| row[at].has_any_mark()) {
+                continue;
+            }
+            let values: Vec<usize> = values.collect();
             let (Some(label), [first, _, ..]) = ((0..labels).rfind(is_known), &values[..]) else {
                 continue;
             };
@@ -213,6 +239,7 @@ impl Table {
             if shared.is_empty() {
                 continue;
             }
+            let row = &mut table.to_mut().rows[nth];
             for at in values {
                 let mut own = row[at].flags();
                 own.retain(|flag| !shared.contains(flag));

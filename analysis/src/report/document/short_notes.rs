@@ -13,9 +13,6 @@ use crate::prose::{capitalized, join_non_empty, text_if};
 /// The explanation of † names at most this many causes.
 const MAX_NAMED_CAUSES: usize = 2;
 
-/// The signs before a number that is only a lower bound.
-const LOWER_BOUND_SIGNS: [char; 2] = ['≥', '>'];
-
 /// For a table whose latencies are not percentiles of all operations.
 pub(crate) const GEOMETRIC_MEANS: &str = "Latencies are geometric means over trials.";
 
@@ -124,7 +121,7 @@ impl Table {
     }
 
     fn marks(&self) -> Vec<Mark> {
-        let flags = distinct(self.rows.iter().flatten().flat_map(Cell::flags));
+        let flags = distinct(self.cells_with_marks().into_iter().flat_map(Cell::flags));
         let mark = |flags: Vec<Flag>| Mark {
             symbol: flags[0].symbol().expect("a cell lists no other flags"),
             reason: capitalized(&reason(&flags)),
@@ -137,17 +134,22 @@ impl Table {
 
     /// Explains the signs of the values that are only bounds.
     fn bounds(&self) -> Vec<Text> {
-        let rows = self.rows.iter();
-        let cells = rows.flat_map(|row| self.columns.iter().zip(row).skip(self.label_columns()));
-        let values = cells.filter(|(column, _)| column.kind == ColumnKind::Number);
-        let explanations = values.filter_map(|(_, cell)| match cell.unmarked() {
-            Cell::BeyondTimeout => Some(format!("{BEYOND_TIMEOUT}: failed or beyond the timeout.")),
-            Cell::Number(_) | Cell::Unknown => None,
-            cell => {
-                let sign = cell.shown().chars().next()?;
-                (LOWER_BOUND_SIGNS.contains(&sign)).then(|| format!("{sign}: lower bound."))
+        let labels = self.label_columns();
+        let mut explanations = Vec::new();
+        for row in &self.rows {
+            for at in labels..row.len() {
+                if let ColumnKind::Number = self.columns[at].kind
+                    && let Some(sign) = row[at].lower_bound_sign()
+                {
+                    explanations.push(match *row[at].without_marks() {
+                        Cell::BeyondTimeout => {
+                            format!("{BEYOND_TIMEOUT}: failed or beyond the timeout.")
+                        }
+                        _ => format!("{sign}: lower bound."),
+                    });
+                }
             }
-        });
+        }
         let explanations = distinct(explanations).into_iter();
         explanations.map(Text::plain).collect()
     }

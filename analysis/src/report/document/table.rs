@@ -11,7 +11,7 @@ use super::flags::Flag;
 use super::notes::{OutputKind, RowFacts, Shown};
 use super::text::Text;
 use crate::groups::metric::Metric;
-use crate::number::Number;
+use crate::number::{Number, with_separators};
 
 /// A table. Each row has one cell per column.
 #[derive(Clone, Debug, Default)]
@@ -327,6 +327,15 @@ impl Column {
         self
     }
 
+    fn label_of(&self, cell: &Cell) -> Option<&str> {
+        if self.labels.is_empty() {
+            return None;
+        }
+        let shown = cell.without_marks().shown();
+        let (_, label) = self.labels.iter().find(|(id, _)| *id == shown)?;
+        Some(label)
+    }
+
     /// Returns the header with the unit, for example `p99 (ms)`.
     pub(crate) fn title(&self) -> String {
         match self.unit {
@@ -443,10 +452,27 @@ impl Cell {
 
     /// Returns the cell without its warning marks.
     pub(crate) fn unmarked(&self) -> Cell {
+        self.without_marks().into_owned()
+    }
+
+    /// Like [`Cell::unmarked`], but borrows the cell where it can.
+    pub(crate) fn without_marks(&self) -> Cow<'_, Cell> {
         match self {
-            Cell::Marked(cell, _) | Cell::Doubted(cell, _) => cell.unmarked(),
-            Cell::PartlyMarked { unmarked, .. } => Cell::text(unmarked),
-            cell => cell.clone(),
+            Cell::Marked(cell, _) | Cell::Doubted(cell, _) => cell.without_marks(),
+            Cell::PartlyMarked { unmarked, .. } => Cow::Owned(Cell::text(unmarked)),
+            cell => Cow::Borrowed(cell),
+        }
+    }
+
+    /// Returns the sign before a value that is only a lower bound.
+    pub(crate) fn lower_bound_sign(&self) -> Option<char> {
+        match &*self.without_marks() {
+            Cell::Number(_) | Cell::Unknown => None,
+            cell => cell
+                .shown()
+                .chars()
+                .next()
+                .filter(|sign| matches!(sign, '≥' | '>')),
         }
     }
 
@@ -467,7 +493,7 @@ impl Cell {
             Cell::Text(text)
             | Cell::Phrase { shown: text, .. }
             | Cell::PartlyMarked { shown: text, .. } => text.clone(),
-            Cell::Number(number) => number.to_string(),
+            Cell::Number(number) => with_separators(&number.digits()),
             Cell::Sparse(number) => format!("{MARK} {number}"),
             Cell::Interval(low, high) => format!("{low}–{high}"),
             Cell::BeyondTimeout => BEYOND_TIMEOUT.to_owned(),
@@ -554,12 +580,14 @@ impl Table {
     }
 
     pub(crate) fn into_for_readers(self) -> Self {
-        let mut table = self.without_columns(|column, _| column.data_only);
+        let mut table = self;
+        while let Some(at) = table.columns.iter().rposition(|column| column.data_only) {
+            table.remove_column(at);
+        }
         let note = Text::parse(FEW_SAMPLES).on_marks();
         for row in &mut table.rows {
             for (column, cell) in table.columns.iter().zip(row) {
-                let mut labels = column.labels.iter();
-                if let Some((_, label)) = labels.find(|(id, _)| cell.unmarked().shown() == *id) {
+                if let Some(label) = column.label_of(cell) {
                     cell.set_text(label);
                 } else if let Cell::Sparse(number) = *cell {
                     *cell = Cell::Number(number).marked(Flag::FewSamples);

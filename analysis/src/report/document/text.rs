@@ -245,7 +245,9 @@ impl Text {
     /// Removes the warning marks, which in running text would look like footnotes.
     pub(crate) fn unmarked(mut self) -> Self {
         for span in &mut self.spans {
-            if let Span::Plain(text) = span {
+            if let Span::Plain(text) = span
+                && text.contains(MARK)
+            {
                 *text = text.replace(&format!("{MARK} "), "");
             }
         }
@@ -342,17 +344,27 @@ fn with_curly_quotes(text: &str) -> String {
 
 /// Escapes text for Markdown, including GitHub's formulas (`$`) and strikethrough (`~`).
 pub(crate) fn escape(text: &str) -> String {
+    let text = one_line(text);
     let mut escaped = String::new();
-    for c in one_line(text).chars() {
+    let mut copied = 0;
+    let mut rest = text.as_bytes();
+    while let [byte, tail @ ..] = rest {
         if matches!(
-            c,
-            '|' | '<' | '*' | '_' | '`' | '[' | '\\' | '&' | '~' | '$'
+            byte,
+            b'|' | b'<' | b'*' | b'_' | b'`' | b'[' | b'\\' | b'&' | b'~' | b'$'
         ) {
+            let at = text.len() - rest.len();
+            escaped.push_str(&text[copied..at]);
             escaped.push('\\');
+            copied = at;
         }
-        escaped.push(c);
+        rest = tail;
     }
-    escaped
+    if escaped.is_empty() {
+        text
+    } else {
+        escaped + &text[copied..]
+    }
 }
 
 /// Keeps Markdown from reading the start of a paragraph as a heading, a quotation, a list or a rule.
@@ -401,11 +413,13 @@ pub(crate) fn first_sentence(text: &str) -> &str {
 
 /// Replaces line breaks and other control characters by spaces.
 pub(crate) fn one_line(text: &str) -> String {
-    for byte in text.as_bytes() {
-        // In UTF-8, each control character begins with such a byte. Few texts have one.
-        if matches!(byte, ..0x20 | 0x7f | 0xc2) {
+    let mut rest = text.as_bytes();
+    while let [_, tail @ ..] = rest {
+        // In UTF-8, each control character begins with such bytes. Few texts have one.
+        if matches!(rest, [0..0x20 | 0x7f, ..] | [0xc2, 0x80..0xa0, ..]) {
             return text.replace(char::is_control, " ");
         }
+        rest = tail;
     }
     text.to_owned()
 }

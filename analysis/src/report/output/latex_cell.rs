@@ -19,8 +19,8 @@ pub(crate) fn latex(cell: &Cell) -> String {
         Cell::Number(number) | Cell::Sparse(number) => num(*number),
         Cell::Interval(low, high) => {
             // Beside a minus sign, a dash would read as another one.
-            let is_negative = low.rounded() < 0.0 || high.rounded() < 0.0;
-            let separator = if is_negative { " to " } else { "--" };
+            let has_minus = is_negative(*low) || is_negative(*high);
+            let separator = if has_minus { " to " } else { "--" };
             format!("{}{separator}{}", num(*low), num(*high))
         }
         Cell::BeyondTimeout => "$>$timeout".to_owned(),
@@ -28,7 +28,7 @@ pub(crate) fn latex(cell: &Cell) -> String {
         Cell::Marked(cell, _) | Cell::Doubted(cell, _) => latex(cell),
         // A user's label such as `etcd 3.5` has no quantity.
         Cell::Text(_) | Cell::PartlyMarked { .. } | Cell::Unknown => {
-            escape(&cell.unmarked().shown())
+            escape(&cell.without_marks().shown())
         }
     }
 }
@@ -39,9 +39,18 @@ pub(crate) fn digits(number: Number) -> Option<String> {
     (number.value.is_finite() && digits.len() <= MAX_DIGITS).then_some(digits)
 }
 
+fn is_negative(number: Number) -> bool {
+    number.value < 0.0 && number.rounded() < 0.0
+}
+
+/// Returns the number that has these [`digits`].
+pub(crate) fn num_of_digits(digits: &str) -> String {
+    format!("\\num{{{digits}}}")
+}
+
 fn num(number: Number) -> String {
     match digits(number) {
-        Some(digits) => format!("\\num{{{digits}}}"),
+        Some(digits) => num_of_digits(&digits),
         None if number.value.is_nan() => "--".to_owned(),
         None if number.value.is_infinite() && number.value < 0.0 => "$-\\infty$".to_owned(),
         None if number.value.is_infinite() => "$\\infty$".to_owned(),

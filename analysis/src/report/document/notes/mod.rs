@@ -101,6 +101,9 @@ impl Table {
 
     /// Returns the notes on the table's values. Many outputs drop columns, and so their notes.
     pub(crate) fn value_notes(&self) -> Vec<Note> {
+        if self.facts.is_empty() {
+            return Vec::new();
+        }
         let kinds = NoteKind::VARIANTS.iter();
         kinds.filter_map(|kind| self.value_note(*kind)).collect()
     }

@@ -25,64 +25,79 @@ const DIGITS: usize = 9;
 impl Table {
     /// Returns the table without caption and notes.
     pub(crate) fn csv(&self) -> String {
-        let table = self.with_extra_columns();
+        let extras = self.extra_columns();
+        // The experiment stays the last column.
+        let is_experiment = |last: &Column| last.key == EXPERIMENT_COLUMN;
+        let leading =
+            self.columns.len() - usize::from(self.columns.last().is_some_and(is_experiment));
+        let (first, last) = self.columns.split_at(leading);
+        let columns: Vec<&Column> = first.iter().chain(&extras.columns).chain(last).collect();
+        let mut record: csv::ByteRecord = columns.iter().copied().flat_map(headers).collect();
         let mut writer = csv::Writer::from_writer(Vec::new());
-        let mut write = |record: Vec<String>| {
-            let written = writer.write_record(record);
+        let mut write = |record: &csv::ByteRecord| {
+            let written = writer.write_byte_record(record);
             written.expect("rows have a cell for each column, and memory takes all of them");
         };
-        write(table.columns.iter().flat_map(headers).collect());
-        for row in &table.rows {
-            let cells = table.columns.iter().zip(row);
-            let record = cells.flat_map(|(column, cell)| fields(column, cell));
-            write(record.collect());
+        write(&record);
+        for (at, row) in self.rows.iter().enumerate() {
+            let extra_cells = extras.rows.get(at).map_or_default(Vec::as_slice);
+            record.clear();
+            let mut columns = columns.iter();
+            for cells in [&row[..leading], extra_cells, &row[leading..]] {
+                for (cell, column) in cells.iter().zip(&mut columns) {
+                    push_fields(&mut record, column, cell);
+                }
+            }
+            write(&record);
         }
         let bytes = writer.into_inner().expect("memory takes all of them");
         String::from_utf8(bytes).expect("it is made of text")
     }
 
-    /// Returns the table with those extra columns that have values.
-    fn with_extra_columns(&self) -> Table {
-        let mut table = self.clone();
+    /// Returns a table of those extra columns that have values.
+    fn extra_columns(&self) -> Table {
+        let mut extras = Table::default();
         for (at, column) in self.columns.iter().enumerate() {
             for (row, cells) in self.rows.iter().enumerate() {
                 for (key, value) in cells[at].extra_values(&column.key) {
-                    if self.position(&key).is_some() {
-                        continue;
-                    }
-                    let extra = table.position(&key).unwrap_or(table.columns.len());
-                    if extra == table.columns.len() {
-                        let unknown = vec![Cell::Unknown; self.rows.len()];
-                        table.append_column(Column::owned_text(key, ""), unknown);
-                    }
-                    table.rows[row][extra] = value;
+                    let extra = match extras.position(&key) {
+                        Some(extra) => extra,
+                        None if self.position(&key).is_some() => continue,
+                        None => {
+                            let unknown = vec![Cell::Unknown; self.rows.len()];
+                            extras.append_column(Column::owned_text(key, ""), unknown);
+                            extras.columns.len() - 1
+                        }
+                    };
+                    extras.rows[row][extra] = value;
                 }
             }
         }
-        let marked = (0..self.rows.len()).map(|at| self.marked_keys(at));
-        if marked.clone().any(|keys| !keys.is_empty()) {
-            table.append_column(Column::text("marked", ""), marked.map(Cell::Text));
+        let marked: Vec<String> = (0..self.rows.len())
+            .map(|at| self.marked_keys(at))
+            .collect();
+        if marked.iter().any(|keys| !keys.is_empty()) {
+            extras.append_column(
+                Column::text("marked", ""),
+                marked.into_iter().map(Cell::Text),
+            );
         }
-        // The experiment stays the last column.
-        if let [others @ .., last] = &self.columns[..]
-            && last.key == EXPERIMENT_COLUMN
-        {
-            let cells = self.rows.iter().map(|row| row[others.len()].clone());
-            table.remove_column(others.len());
-            table.append_column(last.clone(), cells);
-        }
-        table
+        extras
     }
 
     /// Returns the keys of the marked cells in a row.
     fn marked_keys(&self, at: usize) -> String {
-        let has_csv_only_mark = |column: &Column| {
-            let mut marks = self.csv_only_marks.iter();
-            marks.any(|(row, key)| *row == at && *key == column.key)
-        };
-        let cells = self.columns.iter().zip(&self.rows[at]);
-        let marked = cells.filter(|(column, cell)| has_mark(cell) || has_csv_only_mark(column));
-        let keys: Vec<&str> = marked.map(|(column, _)| column.key.as_ref()).collect();
+        let csv_only: Vec<_> = self
+            .csv_only_marks
+            .iter()
+            .filter(|(row, _)| *row == at)
+            .collect();
+        let mut keys: Vec<&str> = Vec::new();
+        for (column, cell) in self.columns.iter().zip(&self.rows[at]) {
+            if has_mark(cell) || csv_only.iter().any(|(_, key)| *key == column.key) {
+                keys.push(&column.key);
+            }
+        }
         keys.join(" ")
     }
 }
@@ -99,35 +114,40 @@ fn headers(column: &Column) -> Vec<String> {
     }
 }
 
-/// Returns one field for each header of the column.
-fn fields(column: &Column, cell: &Cell) -> Vec<String> {
-    let cell = &cell.unmarked();
-    match (column.kind, cell) {
+/// Appends one field for each header of the column.
+fn push_fields(record: &mut csv::ByteRecord, column: &Column, cell: &Cell) {
+    let mut push = |field: &str| record.push_field(field.as_bytes());
+    match (column.kind, &*cell.without_marks()) {
         (ColumnKind::Interval, Cell::Interval(low, high)) => {
-            vec![decimal_digits(*low), decimal_digits(*high)]
+            push(&decimal_digits(*low));
+            push(&decimal_digits(*high));
         }
         // Both bounds have the same text.
-        (ColumnKind::Interval, cell) => vec![field(cell), field(cell)],
-        // A lower bound keeps its sign.
-        (ColumnKind::Number, bound) if bound.shown().starts_with(['>', '≥']) => {
-            vec![bound.shown().replace(',', "")]
+        (ColumnKind::Interval, cell) => {
+            push(&field(cell));
+            push(&field(cell));
         }
-        (ColumnKind::Text | ColumnKind::Number, cell) => vec![field(cell)],
+        // A lower bound keeps its sign.
+        (ColumnKind::Number, bound) if bound.lower_bound_sign().is_some() => {
+            push(&bound.shown().replace(',', ""));
+        }
+        (ColumnKind::Text | ColumnKind::Number, cell) => push(&field(cell)),
     }
 }
 
 fn field(cell: &Cell) -> String {
-    match cell.unmarked() {
+    match cell {
         Cell::Of(count, _) => count.to_string(),
-        Cell::Number(number) | Cell::Sparse(number) => decimal_digits(number),
-        Cell::Interval(low, high) => format!("{}–{}", decimal_digits(low), decimal_digits(high)),
+        Cell::Number(number) | Cell::Sparse(number) => decimal_digits(*number),
+        Cell::Interval(low, high) => format!("{}–{}", decimal_digits(*low), decimal_digits(*high)),
         Cell::BeyondTimeout => BEYOND_TIMEOUT.to_owned(),
-        Cell::Phrase { value, .. } => field(&value),
         Cell::Unknown => String::new(),
-        text @ (Cell::Text(_) | Cell::System(..) | Cell::PartlyMarked { .. }) => {
-            spreadsheet_text(&text.shown())
+        Cell::Text(text) | Cell::System(text, _) | Cell::PartlyMarked { unmarked: text, .. } => {
+            spreadsheet_text(text)
         }
-        Cell::Marked(cell, _) | Cell::Doubted(cell, _) => field(&cell),
+        Cell::Phrase { value: cell, .. } | Cell::Marked(cell, _) | Cell::Doubted(cell, _) => {
+            field(cell)
+        }
     }
 }
 

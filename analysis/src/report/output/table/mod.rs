@@ -28,7 +28,9 @@ use crate::report::document::{Table, Text};
 /// notes, LaTeX for `\input`, and CSV.
 pub(crate) fn files(table: &Table) -> [(String, String); 3] {
     let name = |extension: &str| format!("{}.{extension}", table.name);
-    let shown = table.without_fixed_rate_intervals().into_for_readers();
+    let mut shown = table.without_fixed_rate_intervals().into_for_readers();
+    // Markdown and LaTeX have the same notes on values, so these are derived only once.
+    shown.fix_value_notes(|_| true);
     [
         (name("md"), shown.markdown_with_conditions()),
         (name("tex"), shown.latex() + &table.key_comments),

@@ -39,15 +39,25 @@ pub(in crate::report) fn marked_up(spans: &[Span]) -> String {
 
 /// Joins each duration to its unit with a non-breaking space.
 fn with_tied_units(text: &str) -> String {
-    let mut words = text.split(' ');
-    let mut joined = words.next().unwrap_or_default().to_owned();
-    for word in words {
-        let is_unit = ["s", "ms", "µs"].contains(&word.trim_end_matches(['.', ',', ';', ':', ')']));
-        let is_tied = is_unit && joined.ends_with(|c: char| c.is_ascii_digit());
-        joined.push(if is_tied { '\u{a0}' } else { ' ' });
-        joined.push_str(word);
+    let mut joined = String::with_capacity(text.len());
+    let mut copied = 0;
+    let mut rest = text.as_bytes();
+    while let [_, tail @ ..] = rest {
+        if let [b'0'..=b'9', b' ', ..] = rest {
+            let space = text.len() - tail.len();
+            let word = text[space + 1..].split(' ').next().unwrap_or_default();
+            if matches!(
+                word.trim_end_matches(['.', ',', ';', ':', ')']),
+                "s" | "ms" | "µs"
+            ) {
+                joined.push_str(&text[copied..space]);
+                joined.push('\u{a0}');
+                copied = space + 1;
+            }
+        }
+        rest = tail;
     }
-    joined
+    joined + &text[copied..]
 }
 
 /// Escapes text. Long words may be broken.
@@ -61,21 +71,22 @@ fn escape_with_breaks(text: &str, is_code: bool) -> String {
     let mut latex = String::with_capacity(text.len());
     let mut chars_since_break = 0;
     let mut previous = None;
-    let mut chars = text.chars().peekable();
-    while let Some(c) = chars.next() {
-        // Most characters need none of the rules below.
-        if matches!(c, 'a'..='z' | 'A'..='Z' | '0'..='9') && chars_since_break + 1 < MAX_UNBROKEN {
-            latex.push(c);
-            chars_since_break += 1;
-            previous = Some(c);
-            continue;
-        }
+    let mut rest = text.as_str();
+    loop {
+        let (plain, others) = rest.split_at(plain_len(rest, &mut chars_since_break));
+        latex.push_str(plain);
+        let mut chars = others.chars();
+        let Some(c) = chars.next() else {
+            return latex;
+        };
+        rest = chars.as_str();
+        let next = chars.next();
         // Repeated characters would become a dash or a quotation mark.
-        if previous == Some(c) && matches!(c, '-' | '\'' | ',') {
+        if matches!(c, '-' | '\'' | ',') && plain.is_empty() && previous == Some(c) {
             latex.push_str("{}");
         }
         previous = Some(c);
-        match (c, chars.peek()) {
+        match (c, next) {
             // Keep a number and its percent sign together.
             (' ', Some('%')) if latex.ends_with(|c: char| c.is_ascii_digit()) => {
                 latex.push_str("\\,");
@@ -84,7 +95,7 @@ fn escape_with_breaks(text: &str, is_code: bool) -> String {
             // Keep a mark and the marked text together.
             ('⚠', Some(' ')) if latex.is_empty() => {
                 latex.push_str("$\\dagger$\\,");
-                chars.next();
+                rest = chars.as_str();
                 continue;
             }
             // In OT1, the commands for these take a math font, which has no typewriter shape.
@@ -98,10 +109,10 @@ fn escape_with_breaks(text: &str, is_code: bool) -> String {
             '-' if !is_code => 0,
             _ => chars_since_break + 1,
         };
-        let is_in_number = matches!(c, '.' | ',') && chars.peek().is_some_and(char::is_ascii_digit);
+        let is_in_number = matches!(c, '.' | ',') && matches!(next, Some('0'..='9'));
         let is_separator =
             !is_in_number && matches!(c, '-' | '/' | '_' | '.' | ':' | ';' | ',' | '=' | '+' | '@');
-        let is_inside_word = chars.peek().is_some_and(|next| *next != ' ');
+        let is_inside_word = !matches!(next, None | Some(' '));
         let break_after = if is_separator {
             MIN_BEFORE_SEPARATOR
         } else {
@@ -112,7 +123,22 @@ fn escape_with_breaks(text: &str, is_code: bool) -> String {
             chars_since_break = 0;
         }
     }
-    latex
+}
+
+/// Returns the number of leading bytes that need no rule of [`escape_with_breaks`], and counts them.
+fn plain_len(text: &str, chars_since_break: &mut usize) -> usize {
+    let mut rest = text.as_bytes();
+    while let [byte, tail @ ..] = rest {
+        match byte {
+            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' if *chars_since_break + 1 < MAX_UNBROKEN => {
+                *chars_since_break += 1;
+            }
+            b' ' if !matches!(tail, [b'%', ..]) => *chars_since_break = 0,
+            _ => break,
+        }
+        rest = tail;
+    }
+    text.len() - rest.len()
 }
 
 /// Appends a character. A letter that may lack a glyph is transliterated, as in plots, and any other

@@ -1,8 +1,11 @@
 //! Arranges a table's cells in columns with headings: upright, or with its metrics in the rows.
 
+use std::cell::OnceCell;
 use std::iter::repeat_n;
+use std::rc::Rc;
 
 use super::content::{Content, Numbers, widest};
+use super::row_headings::HeadingParts;
 use crate::report::document::{Cell, Column, ColumnKind, Role, Table};
 
 /// A heading of up to this width stays on one line, if there is room.
@@ -23,7 +26,7 @@ pub(super) enum IntervalPosition {
 
 pub(super) struct Grid {
     /// The columns that name the rows.
-    pub(super) labels: Vec<GridColumn>,
+    pub(super) labels: Rc<[GridColumn]>,
     pub(super) values: Vec<GridColumn>,
     pub(super) row_count: usize,
 }
@@ -42,6 +45,10 @@ pub(super) struct GridColumn {
     pub(super) cells: Vec<Content>,
     /// The confidence interval below each cell. It is empty where there is none.
     pub(super) below: Vec<Content>,
+    /// What a label adds to lines above rows that list all labels.
+    pub(super) listed: OnceCell<HeadingParts>,
+    /// What a label adds to lines above rows that name only unusual values.
+    pub(super) differences: OnceCell<HeadingParts>,
 }
 
 /// The index of a table's column of values, and that of their confidence intervals.
@@ -122,17 +129,23 @@ impl Grid {
         if shared_unit(&columns).is_none() {
             values.iter_mut().for_each(GridColumn::centre);
         }
-        Grid::new(vec![stub], values, measures.len())
+        Grid::new(Rc::new([stub]), values, measures.len())
     }
 
     /// A row without any interval gets no second line for its dashes.
-    fn new(labels: Vec<GridColumn>, mut values: Vec<GridColumn>, row_count: usize) -> Grid {
+    fn new(labels: Rc<[GridColumn]>, mut values: Vec<GridColumn>, row_count: usize) -> Grid {
         let dash = Content::of(&Cell::Unknown).in_parentheses();
+        let empty = Content::default();
+        let mut columns: Vec<&mut Vec<Content>> =
+            values.iter_mut().map(|one| &mut one.below).collect();
+        columns.retain(|below| widest(below) > 0);
         for row in 0..row_count {
-            let mut below = values.iter().map(|column| &column.below[row]);
-            if below.all(|interval| interval.is_empty() || *interval == dash) {
-                for column in &mut values {
-                    column.below[row] = Content::default();
+            if columns
+                .iter()
+                .all(|below| below[row].is_empty() || below[row] == dash)
+            {
+                for below in &mut columns {
+                    below[row] = empty.clone();
                 }
             }
         }
@@ -151,8 +164,7 @@ impl Grid {
     }
 
     pub(super) fn has_intervals_below(&self) -> bool {
-        let mut below = self.values.iter().flat_map(|column| &column.below);
-        below.any(|interval| !interval.is_empty())
+        self.values.iter().any(|column| widest(&column.below) > 0)
     }
 }
 
@@ -166,6 +178,8 @@ impl GridColumn {
             kind,
             below: vec![Content::default(); cells.len()],
             cells,
+            listed: OnceCell::new(),
+            differences: OnceCell::new(),
         }
     }
 
@@ -268,21 +282,32 @@ fn measures(table: &Table) -> Vec<Measure> {
 }
 
 fn contents(table: &Table, at: usize) -> Vec<Content> {
-    let equal = table.rows.chunk_by(|one, next| one[at] == next[at]);
-    equal
-        .flat_map(|rows| repeat_n(content(table, &rows[0], at), rows.len()))
-        .collect()
+    let numbers = numbers(table, at);
+    let mut contents: Vec<Content> = Vec::with_capacity(table.rows.len());
+    let mut above = None;
+    for row in &table.rows {
+        let cell = &row[at];
+        contents.push(match (above, contents.last()) {
+            (Some(above), Some(content)) if cell == above => content.clone(),
+            _ => Content::with_numbers(cell, numbers),
+        });
+        above = Some(cell);
+    }
+    contents
 }
 
 fn content(table: &Table, row: &[Cell], at: usize) -> Content {
-    let numbers = if table.columns[at].is_setting {
+    Content::with_numbers(&row[at], numbers(table, at))
+}
+
+fn numbers(table: &Table, at: usize) -> Numbers {
+    if table.columns[at].is_setting {
         Numbers::None
     } else if at < label_count(table) {
         Numbers::Grouped
     } else {
         Numbers::Punctuated
-    };
-    Content::with_numbers(&row[at], numbers)
+    }
 }
 
 /// Returns the whole header of a column, or a part of it.

@@ -25,6 +25,7 @@ mod tabular;
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::fmt::Write as _;
 
 use crate::prose::{capitalized, text_if};
@@ -73,9 +74,10 @@ impl Table {
     /// Like [`Table::latex`], for the paper: with only the rows and columns that have a value. A thesis
     /// may input it too, so a table that would use a wide page has a second shape for a narrow one.
     pub(crate) fn latex_on_wide_page(&self) -> String {
-        let Some(table) = self.without_fixed_rate_intervals().without_blanks() else {
+        let Some(mut table) = self.without_fixed_rate_intervals().without_blanks() else {
             return String::new();
         };
+        table.fix_value_notes(|_| true);
         let writer = Writer::new(&table);
         let [narrow, wide] = [LINE_WIDTH, WIDE_LINE_WIDTH].map(|width| writer.floats(width));
         if narrow == wide {
@@ -101,14 +103,14 @@ impl Table {
 }
 
 /// What all shapes of a table have in common.
-struct Writer {
-    table: Table,
+struct Writer<'a> {
+    table: Cow<'a, Table>,
     notes: Notes,
     grids: Grids,
 }
 
-impl Writer {
-    fn new(table: &Table) -> Writer {
+impl<'a> Writer<'a> {
+    fn new(table: &'a Table) -> Self {
         let table = table.with_row_marks();
         Writer {
             grids: Grids::new(&table),

@@ -96,6 +96,9 @@ fn prose(text: &Text) -> String {
 
 /// The signs come from the math fonts, because those of the text are bitmaps without cm-super.
 pub(super) fn superscript(symbols: &[char]) -> String {
+    if symbols.is_empty() {
+        return String::new();
+    }
     let command = |symbol: &char| match symbol {
         '†' => "\\dagger".to_owned(),
         '‡' => "\\ddagger".to_owned(),
@@ -104,5 +107,5 @@ pub(super) fn superscript(symbols: &[char]) -> String {
         letter => format!("\\mathrm{{{letter}}}"),
     };
     let commands: String = symbols.iter().map(command).collect();
-    text_if(!symbols.is_empty(), format!("$^{{{commands}}}$"))
+    format!("$^{{{commands}}}$")
 }

@@ -35,7 +35,7 @@ const RULES: f64 = 1.5;
 /// The number of rows above which groups of rows are separated by space.
 const MAX_ROWS_WITHOUT_SPACE: usize = 6;
 
-#[derive(Clone)]
+#[derive(Clone, Copy)]
 pub(super) struct SizedColumn<'a> {
     pub(super) column: &'a GridColumn,
     pub(super) number_format: Option<NumberFormat<'a>>,
@@ -44,6 +44,10 @@ pub(super) struct SizedColumn<'a> {
     unwrapped_width: usize,
     /// The width to which its text can wrap.
     min_width: usize,
+    /// The width from which each cell takes one line. With intervals below, there is none.
+    one_line_width: Option<usize>,
+    /// The width of its spanning heading, or 0.
+    span_width: usize,
 }
 
 /// One tabular: the labels, and some or all columns of values.
@@ -52,9 +56,12 @@ pub(super) struct Panel<'a> {
     label_count: usize,
     /// The characters of a line.
     line_width: usize,
-    pub(super) headings: Rc<RowHeadings>,
+    width: usize,
+    pub(super) headings: Rc<RowHeadings<'a>>,
     /// Most shapes lose before their lines are counted.
     line_counts: OnceCell<LineCounts>,
+    /// The lines of each row's heading.
+    heading_line_counts: OnceCell<Vec<usize>>,
     pub(super) row_count: usize,
     is_wrapped: bool,
     /// Whether some rows share their first label, and the table is long enough to show that by space.
@@ -64,8 +71,6 @@ pub(super) struct Panel<'a> {
 struct LineCounts {
     /// Those of each row, without its heading.
     rows: Vec<usize>,
-    /// Those of each row's heading. Without any, the list is empty.
-    headings: Vec<usize>,
     /// Whether a third of the rows take several lines. Space then separates all rows.
     has_tall_rows: bool,
 }
@@ -86,20 +91,30 @@ impl GridColumn {
         if self.kind != ColumnKind::Number {
             return None;
         }
-        let numbers = self.cells.iter().filter_map(|cell| cell.digits.as_deref());
-        let parts = numbers.clone().map(|number| {
-            let unsigned = number.trim_start_matches('-');
-            unsigned.split_once('.').unwrap_or((unsigned, ""))
-        });
-        let marks = self.cells.iter().filter(|cell| cell.digits.is_some());
-        Some(NumberFormat {
-            has_sign: numbers.clone().any(|number| number.starts_with('-')),
-            whole_digits: parts.clone().map(|(whole, _)| whole.len()).max()?,
-            decimals: parts.map(|(_, decimals)| decimals.len()).max()?,
-            symbols: marks
-                .map(|cell| (cell.symbol_count, cell.symbols.as_str()))
-                .max()?,
-        })
+        let mut format = NumberFormat {
+            has_sign: false,
+            whole_digits: 0,
+            decimals: 0,
+            symbols: (0, ""),
+        };
+        for cell in &self.cells {
+            let Some(digits) = &cell.digits else {
+                continue;
+            };
+            let digits = digits.as_bytes();
+            let sign = usize::from(digits[0] == b'-');
+            let mut point = sign;
+            while point < digits.len() && digits[point] != b'.' {
+                point += 1;
+            }
+            format.has_sign |= sign > 0;
+            format.whole_digits = format.whole_digits.max(point - sign);
+            format.decimals = format.decimals.max(digits.len().saturating_sub(point + 1));
+            if cell.symbol_count > 0 {
+                format.symbols = format.symbols.max((cell.symbol_count, &cell.symbols));
+            }
+        }
+        (format.whole_digits > 0).then_some(format)
     }
 }
 
@@ -115,14 +130,23 @@ impl<'a> SizedColumn<'a> {
     pub(super) fn new(column: &'a GridColumn) -> Self {
         let number_format = column.number_format();
         let aligned = number_format.map_or(0, |format| format.width());
-        let values = column.cells.iter().filter(|cell| cell.is_value);
         let narrow_head = column.narrow_head.as_ref().unwrap_or(&column.head);
-        let fixed = widest(values.chain(narrow_head).chain(&column.below)).max(aligned);
-        let cells = widest(&column.cells);
-        let wrapping = (column.cells.iter()).filter(|cell| cell.width() > MIN_WRAPPED_WIDTH);
-        let words = wrapping.map(Content::widest_word).max();
+        let below = widest(&column.below);
+        let mut fixed = widest(narrow_head).max(below).max(aligned);
+        let mut cells = 0;
+        let mut widest_word = 0;
+        for cell in &column.cells {
+            let width = cell.width();
+            cells = cells.max(width);
+            if cell.is_value {
+                fixed = fixed.max(width);
+            }
+            if width > MIN_WRAPPED_WIDTH && width > widest_word {
+                widest_word = cell.widest_word().max(widest_word);
+            }
+        }
         let wrapped = (cells / MAX_CELL_LINES)
-            .max(words.unwrap_or(0))
+            .max(widest_word)
             .clamp(MIN_WRAPPED_WIDTH, MAX_NEEDED_WIDTH);
         SizedColumn {
             column,
@@ -130,6 +154,8 @@ impl<'a> SizedColumn<'a> {
             width: cells.max(fixed).max(widest(&column.head)),
             unwrapped_width: cells.max(fixed),
             min_width: cells.min(wrapped).max(fixed),
+            one_line_width: (below == 0).then_some(cells),
+            span_width: column.span.width(),
         }
     }
 
@@ -142,16 +168,31 @@ impl<'a> SizedColumn<'a> {
     }
 
     pub(super) fn shares_span(&self, next: &Self) -> bool {
-        !self.column.span.is_empty() && self.column.span == next.column.span
+        self.span_width > 0 && self.column.span == next.column.span
     }
 
     pub(super) fn interval_below(&self, row: usize) -> Option<&'a Content> {
-        Some(&self.column.below[row]).filter(|interval| !interval.is_empty())
+        let interval = &self.column.below[row];
+        (!interval.is_empty()).then_some(interval)
     }
 
-    fn line_count(&self, row: usize) -> usize {
-        self.column.cells[row].line_count(self.width)
-            + usize::from(self.interval_below(row).is_some())
+    pub(super) fn has_only_one_line_cells(&self) -> bool {
+        matches!(self.one_line_width, Some(needed) if needed <= self.width)
+    }
+
+    /// Raises the number of lines of each row to that of its cell.
+    fn make_room(&self, rows: &mut [usize]) {
+        if self.has_only_one_line_cells() {
+            return;
+        }
+        let (cells, below) = (&self.column.cells[..], &self.column.below[..]);
+        let mut text_lines = 0;
+        for row in 0..rows.len() {
+            if row == 0 || cells[row] != cells[row - 1] {
+                text_lines = cells[row].line_count(self.width);
+            }
+            rows[row] = rows[row].max(text_lines + usize::from(!below[row].is_empty()));
+        }
     }
 }
 
@@ -166,16 +207,21 @@ pub(super) fn spans<'c, 'a>(
 /// give all the rest to the last one.
 pub(super) fn width_below_heading(span: &[SizedColumn<'_>]) -> Option<usize> {
     let columns: usize = span.iter().map(|column| column.width + GAP).sum();
-    let heading = span[0].column.span.width() + GAP;
+    let heading = span[0].span_width + GAP;
     (heading > columns).then(|| heading.div_ceil(span.len()) - GAP)
 }
 
-fn total_width(columns: &[SizedColumn<'_>], width: fn(&SizedColumn<'_>) -> usize) -> usize {
-    let span_width = |span: &[SizedColumn<'_>]| {
-        let columns: usize = span.iter().map(|column| width(column) + GAP).sum();
-        columns.max(span[0].column.span.width() + GAP)
-    };
-    let total: usize = spans(columns).map(span_width).sum();
+fn total_width(mut columns: &[SizedColumn<'_>], width: fn(&SizedColumn<'_>) -> usize) -> usize {
+    let mut total = 0;
+    let mut span = 0;
+    while let [column, rest @ ..] = columns {
+        span += width(column) + GAP;
+        if !matches!(rest, [next, ..] if column.shares_span(next)) {
+            total += span.max(column.span_width + GAP);
+            span = 0;
+        }
+        columns = rest;
+    }
     total.saturating_sub(GAP)
 }
 
@@ -198,9 +244,9 @@ fn wrap_text(columns: &mut [SizedColumn<'_>], max_width: usize) {
 impl<'a> Panel<'a> {
     /// Narrows the headings, and then the widest text, until the columns fit a line.
     pub(super) fn new(
-        labels: Vec<SizedColumn<'a>>,
-        values: Vec<SizedColumn<'a>>,
-        headings: Rc<RowHeadings>,
+        labels: &[SizedColumn<'a>],
+        values: &[SizedColumn<'a>],
+        headings: Rc<RowHeadings<'a>>,
         row_count: usize,
         line_width: usize,
     ) -> Self {
@@ -220,22 +266,20 @@ impl<'a> Panel<'a> {
         Panel {
             is_wrapped: (columns.iter()).any(|one| one.width < one.unwrapped_width),
             has_groups,
+            width: total_width(&columns, |column| column.width),
             columns,
             label_count,
             line_width,
             headings,
             row_count,
             line_counts: OnceCell::new(),
+            heading_line_counts: OnceCell::new(),
         }
-    }
-
-    fn width(&self) -> usize {
-        total_width(&self.columns, |column| column.width)
     }
 
     /// Returns the characters by which it is wider than a line.
     pub(super) fn excess(&self) -> usize {
-        self.width().saturating_sub(self.line_width)
+        self.width.saturating_sub(self.line_width)
     }
 
     pub(super) fn fits_unwrapped(&self) -> bool {
@@ -244,7 +288,7 @@ impl<'a> Panel<'a> {
 
     /// Breaks the parts of a line above rows.
     pub(super) fn heading_lines<'p>(&self, parts: &'p [Content]) -> Lines<'p> {
-        let width = self.width().clamp(MIN_ROW_HEADING_WIDTH, self.line_width);
+        let width = self.width.clamp(MIN_ROW_HEADING_WIDTH, self.line_width);
         Lines::new(parts, width)
     }
 
@@ -271,7 +315,7 @@ impl<'a> Panel<'a> {
     }
 
     pub(super) fn begins_group(&self, row: usize) -> bool {
-        if row == 0 || !self.headings.by_row.is_empty() {
+        if row == 0 || !self.headings.is_empty() {
             return row == 0 || self.headings.changes_at(row);
         }
         let first = self.columns.first().map(|first| &first.column.cells);
@@ -284,33 +328,44 @@ impl<'a> Panel<'a> {
 
     /// Returns the lines of the head and the rules.
     pub(super) fn frame_lines(&self) -> f64 {
-        let legend = self.heading_lines(&self.headings.legend);
-        (self.head_lines().0 + legend.count()) as f64 + RULES
+        let legend = self.heading_lines(&self.headings.legend()).count;
+        (self.head_lines().0 + legend) as f64 + RULES
     }
 
     /// Returns the lines of a row with its heading. The first row of a tabular repeats its heading.
     pub(super) fn lines_of_row(&self, row: usize, is_first: bool) -> f64 {
-        let counts = self.line_counts();
-        let heading = counts.headings.get(row).copied();
-        let heading = heading.filter(|_| is_first || self.headings.changes_at(row));
+        let mut lines = self.line_counts().rows[row];
+        if !self.headings.is_empty() && (is_first || self.headings.changes_at(row)) {
+            lines += self.heading_line_counts()[row];
+        }
         let has_space = !is_first && self.has_space_above(row);
-        (heading.unwrap_or(0) + counts.rows[row]) as f64 + if has_space { SPACE } else { 0.0 }
+        lines as f64 + if has_space { SPACE } else { 0.0 }
     }
 
     fn line_counts(&self) -> &LineCounts {
         self.line_counts.get_or_init(|| {
-            let lines = |row| self.columns.iter().map(|one| one.line_count(row)).max();
-            let rows: Vec<usize> = (0..self.row_count)
-                .map(|row| lines(row).unwrap_or(1))
-                .collect();
-            let equal = self.headings.by_row.chunk_by(|one, next| one == next);
-            let headings =
-                equal.flat_map(|rows| vec![self.heading_lines(&rows[0]).count(); rows.len()]);
+            let mut rows = vec![1; self.row_count];
+            for column in &self.columns {
+                column.make_room(&mut rows);
+            }
             LineCounts {
                 has_tall_rows: 3 * rows.iter().filter(|lines| **lines > 1).count() >= rows.len(),
-                headings: headings.collect(),
                 rows,
             }
+        })
+    }
+
+    fn heading_line_counts(&self) -> &[usize] {
+        self.heading_line_counts.get_or_init(|| {
+            let mut counts = Vec::new();
+            let mut count = 0;
+            for row in 0..self.row_count {
+                if self.headings.changes_at(row) {
+                    count = self.heading_lines(&self.headings.of_row(row)).count;
+                }
+                counts.push(count);
+            }
+            counts
         })
     }
 

@@ -1,8 +1,8 @@
 //! Turns the labels of rows into lines above these rows, where they need no column.
 
-use std::iter::zip;
+use std::cell::OnceCell;
 
-use super::content::{Content, sixths};
+use super::content::{Content, SPACE_SIXTHS, sixths};
 use super::grid::GridColumn;
 use crate::lists::grouped_by;
 use crate::report::document::UNKNOWN;
@@ -16,68 +16,141 @@ const BARE_WORDS: [&str; 3] = ["none", "on", "off"];
 /// Separates the parts of a heading.
 const PART_END: &str = ";";
 
-/// Each heading is a list of parts.
-#[derive(Default)]
-pub(super) struct RowHeadings {
-    /// Says in the table's head what the lines hold.
-    pub(super) legend: Vec<Content>,
-    /// The heading of each row. Without any, the list is empty.
-    pub(super) by_row: Vec<Vec<Content>>,
+/// The labels that become lines above rows. Each heading is a list of parts.
+pub(super) struct RowHeadings<'a> {
+    labels: Vec<&'a GridColumn>,
+    row_count: usize,
+    /// Whether each row has another heading than the one before it. Most shapes lose before that matters.
+    changes: OnceCell<Vec<bool>>,
 }
 
-impl RowHeadings {
-    pub(super) fn new(labels: &[&GridColumn], row_count: usize) -> RowHeadings {
-        match labels.len() {
-            0 => RowHeadings::default(),
-            1..=MAX_LISTED_LABELS => RowHeadings::listed(labels, row_count),
-            _ => RowHeadings::differences(labels, row_count),
-        }
-    }
+/// What one label adds to the headings.
+#[derive(Clone)]
+pub(super) struct HeadingParts {
+    legend: Option<Content>,
+    by_row: Vec<Option<Content>>,
+    /// The rows whose part differs from that of the row before.
+    changed_rows: Vec<usize>,
+}
 
-    /// A number or a word such as `none` would say nothing alone, so it gets the name of its column.
-    fn listed(labels: &[&GridColumn], row_count: usize) -> RowHeadings {
-        let heading = |row: usize| {
-            let known = labels.iter().filter(|label| !label.cells[row].is_dash());
-            let parts = known.map(|label| match &label.cells[row] {
-                cell if cell.is_numeral() || BARE_WORDS.contains(&&*cell.text) => {
-                    named(label, cell)
-                }
-                cell => cell.clone(),
-            });
-            or_dash(parts.collect())
-        };
+impl<'a> RowHeadings<'a> {
+    pub(super) fn new(labels: Vec<&'a GridColumn>, row_count: usize) -> Self {
         RowHeadings {
-            legend: labels.iter().map(|label| label.title.clone()).collect(),
-            by_row: (0..row_count).map(heading).collect(),
+            labels,
+            row_count,
+            changes: OnceCell::new(),
         }
     }
 
-    fn differences(labels: &[&GridColumn], row_count: usize) -> RowHeadings {
-        let mut legend = Vec::new();
-        let mut by_row = vec![Vec::new(); row_count];
-        for (nth, label) in labels.iter().enumerate() {
-            let unmarked = label.cells.iter().filter(|cell| cell.symbols.is_empty());
-            let equal = grouped_by(unmarked, |cell| cell.text.clone());
-            let usual = equal.iter().max_by_key(|cells| cells.len());
-            // The first label, and one that no two rows share, has no usual value.
-            let usual = usual.filter(|cells| cells.len() > 1 && nth > 0);
-            let usual = usual.map(|cells| cells[0]);
-            legend.extend(usual.map(|cell| named(label, cell)));
-            for (heading, cell) in by_row.iter_mut().zip(&label.cells) {
-                if usual != Some(cell) {
-                    heading.push(named(label, cell));
-                }
-            }
+    pub(super) fn is_empty(&self) -> bool {
+        self.labels.is_empty() || self.row_count == 0
+    }
+
+    fn lists_all(&self) -> bool {
+        self.labels.len() <= MAX_LISTED_LABELS
+    }
+
+    /// ⚠ All shapes share a label's parts, so the first label must be the same in each.
+    fn parts(&self, nth: usize) -> &'a HeadingParts {
+        let label = self.labels[nth];
+        if self.lists_all() {
+            label.listed.get_or_init(|| HeadingParts::listed(label))
+        } else {
+            label
+                .differences
+                .get_or_init(|| HeadingParts::differences(label, nth == 0))
         }
-        if let Some(first) = legend.first_mut() {
+    }
+
+    /// Says in the table's head what the lines hold.
+    pub(super) fn legend(&self) -> Vec<Content> {
+        let legend = (0..self.labels.len()).filter_map(|nth| self.parts(nth).legend.clone());
+        let mut legend: Vec<Content> = legend.collect();
+        if !self.lists_all()
+            && let Some(first) = legend.first_mut()
+        {
             *first = Content::plain("Unless stated").then(", ", first);
         }
-        RowHeadings { legend, by_row }
+        legend
+    }
+
+    pub(super) fn of_row(&self, row: usize) -> Vec<Content> {
+        let mut heading = Vec::new();
+        for nth in 0..self.labels.len() {
+            if let Some(part) = &self.parts(nth).by_row[row] {
+                heading.push(part.clone());
+            }
+        }
+        // Without a line of its own, a row would seem to belong to the heading above.
+        if heading.is_empty() && self.lists_all() {
+            heading.push(Content::plain(UNKNOWN));
+        }
+        heading
     }
 
     /// Whether a row has another heading than the one before it.
     pub(super) fn changes_at(&self, row: usize) -> bool {
-        !self.by_row.is_empty() && (row == 0 || self.by_row[row] != self.by_row[row - 1])
+        !self.labels.is_empty()
+            && (row == 0 || self.changes.get_or_init(|| self.find_changes())[row])
+    }
+
+    fn find_changes(&self) -> Vec<bool> {
+        let mut changes = vec![false; self.row_count];
+        for nth in 0..self.labels.len() {
+            for row in &self.parts(nth).changed_rows {
+                changes[*row] = true;
+            }
+        }
+        // Different labels may give equal headings, if each of two rows lacks a part.
+        for (row, changes) in changes.iter_mut().enumerate() {
+            *changes = *changes && self.of_row(row) != self.of_row(row - 1);
+        }
+        changes
+    }
+}
+
+impl HeadingParts {
+    fn new(
+        label: &GridColumn,
+        legend: Option<Content>,
+        part: impl Fn(&Content) -> Option<Content>,
+    ) -> HeadingParts {
+        let mut by_row = Vec::new();
+        let mut changed_rows = Vec::new();
+        for equal in label.cells.chunk_by(PartialEq::eq) {
+            if !by_row.is_empty() {
+                changed_rows.push(by_row.len());
+            }
+            by_row.resize(by_row.len() + equal.len(), part(&equal[0]));
+        }
+        HeadingParts {
+            legend,
+            by_row,
+            changed_rows,
+        }
+    }
+
+    /// A number or a word such as `none` would say nothing alone, so it gets the name of its column.
+    fn listed(label: &GridColumn) -> HeadingParts {
+        HeadingParts::new(label, Some(label.title.clone()), |cell| match cell {
+            _ if cell.is_dash() => None,
+            _ if cell.is_numeral() || BARE_WORDS.contains(&&*cell.text) => Some(named(label, cell)),
+            _ => Some(cell.clone()),
+        })
+    }
+
+    fn differences(label: &GridColumn, is_first: bool) -> HeadingParts {
+        let runs = label.cells.chunk_by(PartialEq::eq);
+        let unmarked = runs.filter(|run| run[0].symbols.is_empty());
+        let equal = grouped_by(unmarked, |&run| run[0].text.as_str());
+        let count = |runs: &&Vec<&[Content]>| runs.iter().map(|run| run.len()).sum::<usize>();
+        // The first label, and one that no two rows share, has no usual value.
+        let usual = equal.iter().max_by_key(count);
+        let usual = usual.filter(|runs| count(runs) > 1 && !is_first);
+        let usual = usual.map(|runs| &runs[0][0]);
+        HeadingParts::new(label, usual.map(|cell| named(label, cell)), |cell| {
+            (usual != Some(cell)).then(|| named(label, cell))
+        })
     }
 }
 
@@ -85,76 +158,82 @@ fn named(label: &GridColumn, cell: &Content) -> Content {
     label.title.then(": ", cell)
 }
 
-/// Without a line of its own, a row would seem to belong to the heading above.
-fn or_dash(parts: Vec<Content>) -> Vec<Content> {
-    if parts.is_empty() {
-        return vec![Content::plain(UNKNOWN)];
-    }
-    parts
-}
-
 /// The parts of a heading, broken into lines. A short part is not broken. Lines are counted far more
 /// often than they are written, so it has no LaTeX yet.
 pub(super) struct Lines<'a> {
-    parts: &'a [Content],
-    /// The words of each part that may be broken.
-    words: Vec<Option<Vec<String>>>,
-    /// For each word or whole part, whether it begins a line.
-    begins_line: Vec<bool>,
+    pieces: Vec<Piece<'a>>,
+    pub(super) count: usize,
+}
+
+/// A whole part, or one of its words.
+struct Piece<'a> {
+    part: &'a Content,
+    word: Option<&'a str>,
+    /// What follows the part's symbols, if the piece ends its part.
+    end: Option<&'static str>,
+    begins_line: bool,
 }
 
 impl<'a> Lines<'a> {
-    pub(super) fn new(parts: &'a [Content], max_width: usize) -> Self {
-        let is_long = |part: &Content| part.width() > max_width / 2;
-        let words = |part: &Content| is_long(part).then(|| part.word_by_word(max_width));
-        let words: Vec<Option<Vec<String>>> = parts.iter().map(words).collect();
-        let width = |(sixths, symbol_count): (usize, usize)| sixths.div_ceil(6) + symbol_count;
-        let mut begins_line = Vec::new();
-        let mut line = None;
-        for (nth, (part, words)) in zip(parts, &words).enumerate() {
-            let mut pieces = match words {
-                Some(words) => words.iter().map(|word| (sixths(word), 0)).collect(),
-                None => vec![(part.sixths, 0)],
+    pub(super) fn new(mut parts: &'a [Content], max_width: usize) -> Self {
+        let mut pieces = Vec::new();
+        let mut count = 0;
+        let mut line_sixths = 0_usize;
+        let mut place = |part: &'a Content, word: Option<&'a str>, end: Option<&'static str>| {
+            let own = word.map_or(part.sixths, sixths);
+            // Only the symbols at the end of a heading count.
+            let (own, symbol_count) = match end {
+                None => (own, 0),
+                Some("") => (own, part.symbol_count),
+                Some(end) => (own + sixths(end), 0),
             };
-            match pieces.last_mut() {
-                Some((last, _)) if nth + 1 < parts.len() => *last += sixths(PART_END),
-                Some((_, symbol_count)) => *symbol_count = part.symbol_count,
-                None => {}
+            let width = line_sixths.div_ceil(6) + own.div_ceil(6) + symbol_count;
+            let begins_line = count == 0 || width >= max_width;
+            if begins_line {
+                count += 1;
+                line_sixths = own;
+            } else {
+                line_sixths += SPACE_SIXTHS + own;
             }
-            for piece in pieces {
-                let continued = line.filter(|line| width(*line) + width(piece) < max_width);
-                let before = continued.map_or(0, |(line, _)| line + sixths(" "));
-                begins_line.push(continued.is_none());
-                line = Some((before + piece.0, piece.1));
+            pieces.push(Piece {
+                part,
+                word,
+                end,
+                begins_line,
+            });
+        };
+        while let [part, rest @ ..] = parts {
+            let end = Some(if rest.is_empty() { "" } else { PART_END });
+            if part.width() <= max_width / 2 {
+                place(part, None, end);
+            } else if let [words @ .., last] = &part.word_by_word(max_width)[..] {
+                for word in words {
+                    place(part, Some(word), None);
+                }
+                place(part, Some(last), end);
             }
+            parts = rest;
         }
-        Lines {
-            parts,
-            words,
-            begins_line,
-        }
+        Lines { pieces, count }
     }
 
-    pub(super) fn count(&self) -> usize {
-        self.begins_line.iter().filter(|begins| **begins).count()
-    }
-
-    pub(super) fn contents(&self) -> Vec<Content> {
-        let mut pieces: Vec<Content> = Vec::new();
-        for (part, words) in zip(self.parts, &self.words) {
-            if let Some(last) = pieces.last_mut() {
-                *last = last.then(PART_END, &Content::default());
+    pub(super) fn latex(&self) -> Vec<String> {
+        let mut lines: Vec<String> = Vec::new();
+        for piece in &self.pieces {
+            if piece.begins_line {
+                lines.push(String::new());
             }
-            match words {
-                Some(words) => pieces.extend(part.divided_into(words)),
-                None => pieces.push(part.clone()),
+            let line = lines.last_mut().expect("the first piece begins a line");
+            if !piece.begins_line {
+                line.push(' ');
             }
-        }
-        let mut lines: Vec<Content> = Vec::new();
-        for (piece, begins_line) in zip(pieces, &self.begins_line) {
-            match lines.last_mut() {
-                Some(line) if !begins_line => *line = line.then(" ", &piece),
-                _ => lines.push(piece),
+            match piece.word {
+                Some(word) => line.push_str(&piece.part.numbers.latex(word)),
+                None => line.push_str(&piece.part.latex),
+            }
+            if let Some(end) = piece.end {
+                line.push_str(&piece.part.symbols);
+                line.push_str(end);
             }
         }
         lines

@@ -132,20 +132,20 @@ impl<'a> Shape<'a> {
         let (moved, kept): (Vec<usize>, Vec<usize>) =
             (0..labels.len()).partition(|at| moved_labels.contains(at));
         let moved: Vec<&GridColumn> = moved.iter().map(|at| &grid.labels[*at]).collect();
-        let mut kept: Vec<SizedColumn<'a>> = kept.iter().map(|at| labels[*at].clone()).collect();
-        let headings = Rc::new(RowHeadings::new(&moved, grid.row_count));
+        let mut kept: Vec<SizedColumn<'a>> = kept.iter().map(|at| labels[*at]).collect();
+        let headings = Rc::new(RowHeadings::new(moved, grid.row_count));
         let mut parts = split_evenly(&kept, values, line_width);
         // Where the labels cannot match the rows of two panels, the first value is repeated too.
         if parts.len() > 1
             && grid.has_rows_with_equal_labels()
             && values[1].column.kind != ColumnKind::Interval
         {
-            kept.push(values[0].clone());
+            kept.push(values[0]);
             parts = split_evenly(&kept, &values[1..], line_width);
         }
         let panel = |values| {
             let headings = Rc::clone(&headings);
-            Panel::new(kept.clone(), values, headings, grid.row_count, line_width)
+            Panel::new(&kept, values, headings, grid.row_count, line_width)
         };
         Shape {
             grid,
@@ -165,31 +165,28 @@ impl<'a> Shape<'a> {
     }
 
     fn weighted(&self, lines: fn(&Panel<'a>) -> f64) -> f64 {
-        let weighted_lines = |panel: &Panel<'a>| match panel.headings.by_row[..] {
-            [] => lines(panel),
-            _ => lines(panel) * ROW_HEADING_COST,
+        let weighted_lines = |panel: &Panel<'a>| {
+            let has_headings = !panel.headings.is_empty();
+            lines(panel) * if has_headings { ROW_HEADING_COST } else { 1.0 }
         };
         self.panels.iter().map(weighted_lines).sum()
     }
 }
 
 /// Divides the values among as few panels as possible, which are about equally wide.
-fn split_evenly<'a>(
+fn split_evenly<'v, 'a>(
     labels: &[SizedColumn<'a>],
-    values: &[SizedColumn<'a>],
+    values: &'v [SizedColumn<'a>],
     line_width: usize,
-) -> Vec<Vec<SizedColumn<'a>>> {
-    let units = units(labels, values, line_width);
-    let mut parts = split(labels, &units, line_width);
-    if parts.len() > 1 {
-        for max_width in (0..line_width).rev() {
-            match split(labels, &units, max_width) {
-                narrower if narrower.len() == parts.len() => parts = narrower,
-                _ => break,
-            }
-        }
+) -> Vec<&'v [SizedColumn<'a>]> {
+    if min_width(&[labels, values].concat()) <= line_width {
+        return vec![values];
     }
-    parts
+    let units = units(labels, values, line_width);
+    let split = |max_width: usize| split(labels, values, &units, max_width);
+    let fewest = split(line_width).len();
+    let widths: Vec<usize> = (0..line_width).collect();
+    split(widths.partition_point(|width| split(*width).len() > fewest))
 }
 
 /// Returns the columns that stay together: an interval with the column before it, and a group if it fits
@@ -211,19 +208,25 @@ fn units<'v, 'a>(
     units
 }
 
-fn split<'a>(
+/// Fills one panel after the other. The `units` are consecutive parts of the `values`.
+fn split<'v, 'a>(
     labels: &[SizedColumn<'a>],
+    mut values: &'v [SizedColumn<'a>],
     units: &[&[SizedColumn<'a>]],
     max_width: usize,
-) -> Vec<Vec<SizedColumn<'a>>> {
+) -> Vec<&'v [SizedColumn<'a>]> {
     let mut parts = Vec::new();
-    let mut part = Vec::new();
-    for &unit in units {
-        if !part.is_empty() && min_width(&[labels, &part, unit].concat()) > max_width {
-            parts.push(std::mem::take(&mut part));
+    let mut columns = labels.to_vec();
+    for unit in units {
+        let count = columns.len() - labels.len();
+        columns.extend_from_slice(unit);
+        if count > 0 && min_width(&columns) > max_width {
+            parts.push(&values[..count]);
+            values = &values[count..];
+            columns.truncate(labels.len());
+            columns.extend_from_slice(unit);
         }
-        part.extend_from_slice(unit);
     }
-    parts.push(part);
+    parts.push(values);
     parts
 }

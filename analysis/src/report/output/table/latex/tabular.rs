@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::content::Content;
+use super::content::{Content, ContentFields, concat};
 use super::floats::Block;
 use super::panel::{NumberFormat, Panel, SizedColumn, spans, width_below_heading};
 use crate::prose::text_if;
@@ -47,15 +47,28 @@ impl<'a> Align<'a> {
     }
 
     /// Braces keep siunitx from reading text as a number.
-    fn cell(&self, content: &Content) -> String {
-        match (self, &content.digits) {
-            (Align::Point(_), Some(digits)) => format!("{digits}{}", braced(&content.symbols)),
-            (Align::Point(_), None) => braced(&content.with_symbols()),
-            // The symbols must not push the digits aside.
-            (Align::Right, _) if content.symbol_count == 1 => {
-                format!("{}\\rlap{{{}}}", content.latex, content.symbols)
+    fn push_cell(&self, text: &mut String, content: &Content) {
+        let ContentFields {
+            latex,
+            digits,
+            symbols,
+            symbol_count,
+            ..
+        } = &**content;
+        match (self, digits) {
+            (Align::Point(_), Some(digits)) => {
+                text.push_str(digits);
+                text.push_str(&braced(symbols));
             }
-            _ => content.with_symbols(),
+            (Align::Point(_), None) => text.push_str(&braced(&content.with_symbols())),
+            // The symbols must not push the digits aside.
+            (Align::Right, _) if *symbol_count == 1 => {
+                text.push_str(&concat(&[latex, "\\rlap{", symbols, "}"]));
+            }
+            _ => {
+                text.push_str(latex);
+                text.push_str(symbols);
+            }
         }
     }
 }
@@ -75,43 +88,69 @@ pub(super) fn tabular(block: &Block<'_>) -> String {
         if !is_first && panel.has_space_above(row) {
             text += "\\addlinespace[.4em]\n";
         }
-        if let Some(parts) = panel.headings.by_row.get(row)
-            && (is_first || panel.headings.changes_at(row))
-        {
-            text += &across(panel, parts);
+        if !panel.headings.is_empty() && (is_first || panel.headings.changes_at(row)) {
+            text += &across(panel, &panel.headings.of_row(row));
         }
         let blanks = if is_first {
             0
         } else {
             panel.repeated_labels(row)
         };
-        let mut cells = vec![Vec::new(); blanks];
-        let columns = panel.columns.iter().zip(&aligns).skip(blanks);
-        cells.extend(columns.map(|(column, align)| cell_lines(column, align, row)));
-        for nth in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
-            text += &line(
-                cells
-                    .iter()
-                    .map(|cell| cell.get(nth).cloned().unwrap_or_default()),
-            );
-        }
+        push_row(&mut text, &panel.columns, &aligns, row, blanks);
     }
     text + "\\bottomrule\n\\end{tabular}"
 }
 
-/// Returns the lines of a cell: its text, and then its interval.
-fn cell_lines(sized: &SizedColumn<'_>, align: &Align<'_>, row: usize) -> Vec<String> {
-    let lines = sized.column.cells[row].wrapped(sized.width);
-    let lines = lines.iter().map(|line| align.cell(line));
-    let interval = sized.interval_below(row);
-    let interval = interval.map(|ends| format!("{{\\footnotesize{}}}", ends.with_symbols()));
-    lines.chain(interval).collect()
+/// Appends the lines of a row. Each cell after the first `blanks` has its text, and then its interval.
+fn push_row(
+    text: &mut String,
+    columns: &[SizedColumn<'_>],
+    aligns: &[Align<'_>],
+    row: usize,
+    blanks: usize,
+) {
+    // The cells of the lines after the first.
+    let mut further: Vec<Vec<String>> = Vec::new();
+    for at in 0..columns.len() {
+        let (sized, align) = (&columns[at], &aligns[at]);
+        if at > 0 {
+            text.push_str(" & ");
+        }
+        let cell = &sized.column.cells[row];
+        if at < blanks {
+            continue;
+        }
+        if sized.has_only_one_line_cells() {
+            align.push_cell(text, cell);
+            continue;
+        }
+        let lines = cell.wrapped(sized.width);
+        align.push_cell(text, &lines[0]);
+        let interval = sized.interval_below(row);
+        for nth in 1..lines.len() + usize::from(interval.is_some()) {
+            if further.len() < nth {
+                further.push(vec![String::new(); columns.len()]);
+            }
+            let own = &mut further[nth - 1][at];
+            match (lines.get(nth), interval) {
+                (Some(line), _) => align.push_cell(own, line),
+                (_, Some(ends)) => {
+                    *own = concat(&["{\\footnotesize", &ends.latex, &ends.symbols, "}"])
+                }
+                _ => {}
+            }
+        }
+    }
+    text.push_str(" \\\\\n");
+    for cells in further {
+        text.push_str(&line(&cells));
+    }
 }
 
 /// Returns the headings, which are aligned at their last lines.
 fn head(panel: &Panel<'_>) -> String {
     let (count, line_of_spans) = panel.head_lines();
-    let mut text = across(panel, &panel.headings.legend);
+    let mut text = across(panel, &panel.headings.legend());
     for nth in 0..count {
         let own = |sized: &SizedColumn<'_>| {
             let lines = sized.head();
@@ -133,7 +172,7 @@ fn head(panel: &Panel<'_>) -> String {
                 _ => own(sized),
             }));
         }
-        text += &line(cells.into_iter());
+        text += &line(&cells);
     }
     text_if(!text.is_empty(), format!("{text}\\midrule\n"))
 }
@@ -165,31 +204,30 @@ fn spanning_line(panel: &Panel<'_>, own: impl Fn(&SizedColumn<'_>) -> String) ->
             "\\cmidrule({left_trim}{right_trim}){{{first}-{last}}}"
         );
     }
-    line(cells.into_iter()) + &rules + "\n"
+    line(&cells) + &rules + "\n"
 }
 
 /// Returns italic lines across all columns.
 fn across(panel: &Panel<'_>, parts: &[Content]) -> String {
-    let italic = |content: &Content| {
-        format!(
-            "\\multicolumn{{{}}}{{@{{}}l@{{}}}}{{\\TelegraftItalic {}}} \\\\\n",
-            panel.columns.len(),
-            content.with_symbols()
-        )
+    let italic = |line: &String| {
+        let count = panel.columns.len();
+        format!("\\multicolumn{{{count}}}{{@{{}}l@{{}}}}{{\\TelegraftItalic {line}}} \\\\\n")
     };
     panel
         .heading_lines(parts)
-        .contents()
+        .latex()
         .iter()
         .map(italic)
         .collect()
 }
 
 fn braced(latex: &str) -> String {
-    text_if(!latex.is_empty(), format!("{{{latex}}}"))
+    if latex.is_empty() {
+        return String::new();
+    }
+    concat(&["{", latex, "}"])
 }
 
-fn line(cells: impl Iterator<Item = String>) -> String {
-    let cells: Vec<String> = cells.collect();
-    format!("{} \\\\\n", cells.join(" & "))
+fn line(cells: &[String]) -> String {
+    cells.join(" & ") + " \\\\\n"
 }
