@@ -163,7 +163,7 @@ impl Cell {
 impl Table {
     /// Returns the doubts on all cells.
     pub(crate) fn doubts(&self) -> Vec<Doubt> {
-        let cells = self.cells_with_marks().into_iter();
+        let cells = self.rows.iter().flatten();
         cells.flat_map(Cell::doubts).cloned().collect()
     }
 

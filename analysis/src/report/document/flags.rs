@@ -149,7 +149,7 @@ fn distortion_symbol(distortion: Distortion) -> char {
 
 impl Cell {
     /// Whether the cell is of a kind that has flags or doubts.
-    pub(crate) fn has_any_mark(&self) -> bool {
+    fn has_any_mark(&self) -> bool {
         matches!(
             self,
             Cell::Sparse(_) | Cell::PartlyMarked { .. } | Cell::Marked(..) | Cell::Doubted(..)
@@ -205,18 +205,6 @@ impl Table {
         let columns = self.columns.iter();
         let labels = columns.take_while(|one| one.is_setting || one.kind == ColumnKind::Text);
         labels.count()
-    }
-
-    pub(super) fn cells_with_marks(&self) -> Vec<&Cell> {
-        let mut cells = Vec::new();
-        for row in &self.rows {
-            for cell in row {
-                if cell.has_any_mark() {
-                    cells.push(cell);
-                }
-            }
-        }
-        cells
     }
 
     /// Moves each flag that all values of a row have to the row's last label.

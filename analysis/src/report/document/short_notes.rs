@@ -121,7 +121,7 @@ impl Table {
     }
 
     fn marks(&self) -> Vec<Mark> {
-        let flags = distinct(self.cells_with_marks().into_iter().flat_map(Cell::flags));
+        let flags = distinct(self.rows.iter().flatten().flat_map(Cell::flags));
         let mark = |flags: Vec<Flag>| Mark {
             symbol: flags[0].symbol().expect("a cell lists no other flags"),
             reason: capitalized(&reason(&flags)),
@@ -135,21 +135,13 @@ impl Table {
     /// Explains the signs of the values that are only bounds.
     fn bounds(&self) -> Vec<Text> {
         let labels = self.label_columns();
-        let mut explanations = Vec::new();
-        for row in &self.rows {
-            for at in labels..row.len() {
-                if let ColumnKind::Number = self.columns[at].kind
-                    && let Some(sign) = row[at].lower_bound_sign()
-                {
-                    explanations.push(match *row[at].without_marks() {
-                        Cell::BeyondTimeout => {
-                            format!("{BEYOND_TIMEOUT}: failed or beyond the timeout.")
-                        }
-                        _ => format!("{sign}: lower bound."),
-                    });
-                }
-            }
-        }
+        let rows = self.rows.iter();
+        let cells = rows.flat_map(|row| self.columns.iter().zip(row).skip(labels));
+        let values = cells.filter(|(column, _)| column.kind == ColumnKind::Number);
+        let explanations = values.filter_map(|(_, cell)| match &*cell.without_marks() {
+            Cell::BeyondTimeout => Some(format!("{BEYOND_TIMEOUT}: failed or beyond the timeout.")),
+            cell => Some(format!("{}: lower bound.", cell.lower_bound_sign()?)),
+        });
         let explanations = distinct(explanations).into_iter();
         explanations.map(Text::plain).collect()
     }

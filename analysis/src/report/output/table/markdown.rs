@@ -51,12 +51,7 @@ impl Table {
         });
         text += &line(&mut rules.map(str::to_owned));
         for row in &self.rows {
-            for cell in row {
-                text.push_str("| ");
-                text.push_str(&escape(&cell.shown()));
-                text.push(' ');
-            }
-            text.push_str(if row.is_empty() { "|  |\n" } else { "|\n" });
+            text += &line(&mut row.iter().map(|cell| escape(&cell.shown())));
         }
         text
     }

@@ -201,7 +201,7 @@ impl Content {
     }
 
     /// Whether the text needs no wrapping. Its symbols may stick out.
-    pub(super) fn fits(&self, max_width: usize) -> bool {
+    fn fits(&self, max_width: usize) -> bool {
         self.sixths <= 6 * max_width
     }
 
@@ -242,11 +242,8 @@ impl Content {
     }
 
     pub(super) fn widest_word(&self) -> usize {
-        let mut widest = 0;
-        for word in self.measured_words() {
-            widest = word.sixths.max(widest);
-        }
-        widest.div_ceil(6)
+        let words = self.measured_words().iter();
+        words.map(|word| word.sixths).max().unwrap_or(0).div_ceil(6)
     }
 
     /// Returns lines of at most `max_width`. The last one has the symbols.
@@ -287,7 +284,7 @@ impl Content {
     }
 }
 
-/// Without optimisation, this is several times faster than `format!` and `[_]::concat`.
+/// Joins the parts. Without optimisation, a plain loop costs less than `format!`.
 pub(super) fn concat(mut parts: &[&str]) -> String {
     let mut text = String::with_capacity(64);
     while let [part, rest @ ..] = parts {

@@ -39,25 +39,15 @@ pub(in crate::report) fn marked_up(spans: &[Span]) -> String {
 
 /// Joins each duration to its unit with a non-breaking space.
 fn with_tied_units(text: &str) -> String {
-    let mut joined = String::with_capacity(text.len());
-    let mut copied = 0;
-    let mut rest = text.as_bytes();
-    while let [_, tail @ ..] = rest {
-        if let [b'0'..=b'9', b' ', ..] = rest {
-            let space = text.len() - tail.len();
-            let word = text[space + 1..].split(' ').next().unwrap_or_default();
-            if matches!(
-                word.trim_end_matches(['.', ',', ';', ':', ')']),
-                "s" | "ms" | "µs"
-            ) {
-                joined.push_str(&text[copied..space]);
-                joined.push('\u{a0}');
-                copied = space + 1;
-            }
-        }
-        rest = tail;
+    let mut words = text.split(' ');
+    let mut joined = words.next().unwrap_or_default().to_owned();
+    for word in words {
+        let is_unit = ["s", "ms", "µs"].contains(&word.trim_end_matches(['.', ',', ';', ':', ')']));
+        let is_tied = is_unit && joined.ends_with(|c: char| c.is_ascii_digit());
+        joined.push(if is_tied { '\u{a0}' } else { ' ' });
+        joined.push_str(word);
     }
-    joined + &text[copied..]
+    joined
 }
 
 /// Escapes text. Long words may be broken.

@@ -136,16 +136,11 @@ impl Grid {
     fn new(labels: Rc<[GridColumn]>, mut values: Vec<GridColumn>, row_count: usize) -> Grid {
         let dash = Content::of(&Cell::Unknown).in_parentheses();
         let empty = Content::default();
-        let mut columns: Vec<&mut Vec<Content>> =
-            values.iter_mut().map(|one| &mut one.below).collect();
-        columns.retain(|below| widest(below) > 0);
         for row in 0..row_count {
-            if columns
-                .iter()
-                .all(|below| below[row].is_empty() || below[row] == dash)
-            {
-                for below in &mut columns {
-                    below[row] = empty.clone();
+            let mut below = values.iter().map(|column| &column.below[row]);
+            if below.all(|interval| interval.is_empty() || *interval == dash) {
+                for column in &mut values {
+                    column.below[row] = empty.clone();
                 }
             }
         }
@@ -283,15 +278,10 @@ fn measures(table: &Table) -> Vec<Measure> {
 
 fn contents(table: &Table, at: usize) -> Vec<Content> {
     let numbers = numbers(table, at);
-    let mut contents: Vec<Content> = Vec::with_capacity(table.rows.len());
-    let mut above = None;
-    for row in &table.rows {
-        let cell = &row[at];
-        contents.push(match (above, contents.last()) {
-            (Some(above), Some(content)) if cell == above => content.clone(),
-            _ => Content::with_numbers(cell, numbers),
-        });
-        above = Some(cell);
+    let mut contents = Vec::new();
+    for rows in table.rows.chunk_by(|one, next| one[at] == next[at]) {
+        let content = Content::with_numbers(&rows[0][at], numbers);
+        contents.resize(contents.len() + rows.len(), content);
     }
     contents
 }

@@ -91,30 +91,20 @@ impl GridColumn {
         if self.kind != ColumnKind::Number {
             return None;
         }
-        let mut format = NumberFormat {
-            has_sign: false,
-            whole_digits: 0,
-            decimals: 0,
-            symbols: (0, ""),
-        };
-        for cell in &self.cells {
-            let Some(digits) = &cell.digits else {
-                continue;
-            };
-            let digits = digits.as_bytes();
-            let sign = usize::from(digits[0] == b'-');
-            let mut point = sign;
-            while point < digits.len() && digits[point] != b'.' {
-                point += 1;
-            }
-            format.has_sign |= sign > 0;
-            format.whole_digits = format.whole_digits.max(point - sign);
-            format.decimals = format.decimals.max(digits.len().saturating_sub(point + 1));
-            if cell.symbol_count > 0 {
-                format.symbols = format.symbols.max((cell.symbol_count, &cell.symbols));
-            }
-        }
-        (format.whole_digits > 0).then_some(format)
+        let numbers = self.cells.iter().filter_map(|cell| cell.digits.as_deref());
+        let parts = numbers.clone().map(|number| {
+            let unsigned = number.trim_start_matches('-');
+            unsigned.split_once('.').unwrap_or((unsigned, ""))
+        });
+        let marks = self.cells.iter().filter(|cell| cell.digits.is_some());
+        Some(NumberFormat {
+            has_sign: numbers.clone().any(|number| number.starts_with('-')),
+            whole_digits: parts.clone().map(|(whole, _)| whole.len()).max()?,
+            decimals: parts.map(|(_, decimals)| decimals.len()).max()?,
+            symbols: marks
+                .map(|cell| (cell.symbol_count, cell.symbols.as_str()))
+                .max()?,
+        })
     }
 }
 
@@ -185,13 +175,9 @@ impl<'a> SizedColumn<'a> {
         if self.has_only_one_line_cells() {
             return;
         }
-        let (cells, below) = (&self.column.cells[..], &self.column.below[..]);
-        let mut text_lines = 0;
-        for row in 0..rows.len() {
-            if row == 0 || cells[row] != cells[row - 1] {
-                text_lines = cells[row].line_count(self.width);
-            }
-            rows[row] = rows[row].max(text_lines + usize::from(!below[row].is_empty()));
+        for (row, lines) in rows.iter_mut().enumerate() {
+            let text_lines = self.column.cells[row].line_count(self.width);
+            *lines = (*lines).max(text_lines + usize::from(self.interval_below(row).is_some()));
         }
     }
 }

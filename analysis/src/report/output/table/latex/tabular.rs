@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::content::{Content, ContentFields, concat};
+use super::content::{Content, concat};
 use super::floats::Block;
 use super::panel::{NumberFormat, Panel, SizedColumn, spans, width_below_heading};
 use crate::prose::text_if;
@@ -47,28 +47,15 @@ impl<'a> Align<'a> {
     }
 
     /// Braces keep siunitx from reading text as a number.
-    fn push_cell(&self, text: &mut String, content: &Content) {
-        let ContentFields {
-            latex,
-            digits,
-            symbols,
-            symbol_count,
-            ..
-        } = &**content;
-        match (self, digits) {
-            (Align::Point(_), Some(digits)) => {
-                text.push_str(digits);
-                text.push_str(&braced(symbols));
-            }
-            (Align::Point(_), None) => text.push_str(&braced(&content.with_symbols())),
+    fn cell(&self, content: &Content) -> String {
+        match (self, &content.digits) {
+            (Align::Point(_), Some(digits)) => concat(&[digits, &braced(&content.symbols)]),
+            (Align::Point(_), None) => braced(&content.with_symbols()),
             // The symbols must not push the digits aside.
-            (Align::Right, _) if *symbol_count == 1 => {
-                text.push_str(&concat(&[latex, "\\rlap{", symbols, "}"]));
+            (Align::Right, _) if content.symbol_count == 1 => {
+                format!("{}\\rlap{{{}}}", content.latex, content.symbols)
             }
-            _ => {
-                text.push_str(latex);
-                text.push_str(symbols);
-            }
+            _ => content.with_symbols(),
         }
     }
 }
@@ -96,54 +83,35 @@ pub(super) fn tabular(block: &Block<'_>) -> String {
         } else {
             panel.repeated_labels(row)
         };
-        push_row(&mut text, &panel.columns, &aligns, row, blanks);
+        let mut lines: Vec<Vec<String>> = Vec::new();
+        for at in blanks..aligns.len() {
+            let mut nth = 0;
+            cell_lines(&panel.columns[at], &aligns[at], row, |cell| {
+                if nth == lines.len() {
+                    lines.push(vec![String::new(); aligns.len()]);
+                }
+                lines[nth][at] = cell;
+                nth += 1;
+            });
+        }
+        for cells in lines {
+            text += &line(&cells);
+        }
     }
     text + "\\bottomrule\n\\end{tabular}"
 }
 
-/// Appends the lines of a row. Each cell after the first `blanks` has its text, and then its interval.
-fn push_row(
-    text: &mut String,
-    columns: &[SizedColumn<'_>],
-    aligns: &[Align<'_>],
-    row: usize,
-    blanks: usize,
-) {
-    // The cells of the lines after the first.
-    let mut further: Vec<Vec<String>> = Vec::new();
-    for at in 0..columns.len() {
-        let (sized, align) = (&columns[at], &aligns[at]);
-        if at > 0 {
-            text.push_str(" & ");
-        }
-        let cell = &sized.column.cells[row];
-        if at < blanks {
-            continue;
-        }
-        if sized.has_only_one_line_cells() {
-            align.push_cell(text, cell);
-            continue;
-        }
-        let lines = cell.wrapped(sized.width);
-        align.push_cell(text, &lines[0]);
-        let interval = sized.interval_below(row);
-        for nth in 1..lines.len() + usize::from(interval.is_some()) {
-            if further.len() < nth {
-                further.push(vec![String::new(); columns.len()]);
-            }
-            let own = &mut further[nth - 1][at];
-            match (lines.get(nth), interval) {
-                (Some(line), _) => align.push_cell(own, line),
-                (_, Some(ends)) => {
-                    *own = concat(&["{\\footnotesize", &ends.latex, &ends.symbols, "}"])
-                }
-                _ => {}
-            }
-        }
+/// Passes each line of a cell to `add`: its text, and then its interval.
+fn cell_lines(sized: &SizedColumn<'_>, align: &Align<'_>, row: usize, mut add: impl FnMut(String)) {
+    let cell = &sized.column.cells[row];
+    if sized.has_only_one_line_cells() {
+        return add(align.cell(cell));
     }
-    text.push_str(" \\\\\n");
-    for cells in further {
-        text.push_str(&line(&cells));
+    for line in &cell.wrapped(sized.width) {
+        add(align.cell(line));
+    }
+    if let Some(ends) = sized.interval_below(row) {
+        add(concat(&["{\\footnotesize", &ends.with_symbols(), "}"]));
     }
 }
 
