@@ -13,9 +13,6 @@ use crate::prose::{capitalized, join_non_empty, text_if};
 /// The explanation of † names at most this many causes.
 const MAX_NAMED_CAUSES: usize = 2;
 
-/// The signs before a number that is only a lower bound.
-const LOWER_BOUND_SIGNS: [char; 2] = ['≥', '>'];
-
 /// For a table whose latencies are not percentiles of all operations.
 pub(crate) const GEOMETRIC_MEANS: &str = "Latencies are geometric means over trials.";
 
@@ -137,16 +134,13 @@ impl Table {
 
     /// Explains the signs of the values that are only bounds.
     fn bounds(&self) -> Vec<Text> {
+        let labels = self.label_columns();
         let rows = self.rows.iter();
-        let cells = rows.flat_map(|row| self.columns.iter().zip(row).skip(self.label_columns()));
+        let cells = rows.flat_map(|row| self.columns.iter().zip(row).skip(labels));
         let values = cells.filter(|(column, _)| column.kind == ColumnKind::Number);
-        let explanations = values.filter_map(|(_, cell)| match cell.unmarked() {
+        let explanations = values.filter_map(|(_, cell)| match &*cell.without_marks() {
             Cell::BeyondTimeout => Some(format!("{BEYOND_TIMEOUT}: failed or beyond the timeout.")),
-            Cell::Number(_) | Cell::Unknown => None,
-            cell => {
-                let sign = cell.shown().chars().next()?;
-                (LOWER_BOUND_SIGNS.contains(&sign)).then(|| format!("{sign}: lower bound."))
-            }
+            cell => Some(format!("{}: lower bound.", cell.lower_bound_sign()?)),
         });
         let explanations = distinct(explanations).into_iter();
         explanations.map(Text::plain).collect()
