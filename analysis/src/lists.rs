@@ -7,10 +7,16 @@ use rustc_hash::FxHashMap;
 /// Returns the items without repetitions, in the order of their first appearance.
 pub(crate) fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
     let mut found = Vec::new();
-    for item in items {
-        if !found.contains(&item) {
-            found.push(item);
+    'items: for item in items {
+        // Without optimisation, this loop is quicker than `contains`.
+        let mut rest: &[T] = &found;
+        while let [known, others @ ..] = rest {
+            if *known == item {
+                continue 'items;
+            }
+            rest = others;
         }
+        found.push(item);
     }
     found
 }

@@ -4,6 +4,8 @@
 mod design;
 pub(crate) mod varied;
 
+use std::sync::OnceLock;
+
 pub(crate) use design::Design;
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Workload;
@@ -15,6 +17,7 @@ use crate::groups::settings::Aspect;
 use crate::input::data::{Data, Source};
 use crate::input::run::P99;
 use crate::input::system::is_default;
+use crate::report::wording::description::OwnStatements;
 use varied::{Distinctions, Varied, compared, varied};
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
@@ -39,6 +42,16 @@ pub(crate) struct Context<'a> {
     varied_loads: Vec<(&'a str, Setting)>,
     /// The context of [`Data::subject_data`].
     subject_context: Option<Box<Context<'a>>>,
+    /// One for each of the `groups`.
+    caches: Vec<GroupCache>,
+}
+
+/// What many tables and sentences need to know about one group.
+/// ⚠ Code that fills it must not call rayon, whose waiting threads take up other work.
+#[derive(Debug, Default)]
+pub(crate) struct GroupCache {
+    settings_to_name: OnceLock<Vec<Setting>>,
+    pub(crate) statements: OnceLock<OwnStatements>,
 }
 
 impl<'a> Context<'a> {
@@ -68,6 +81,7 @@ impl<'a> Context<'a> {
             data,
             distinctions: Distinctions::among(&compared),
             varied: varied(data, &groups),
+            caches: groups.iter().map(|_| GroupCache::default()).collect(),
             groups,
             design: Design::Single,
             comparison: None,
@@ -110,6 +124,11 @@ impl<'a> Context<'a> {
         group.config().system.as_str() == self.data.subject.name()
     }
 
+    /// Returns `None` for a group that is not one of [`Self::groups`], such as a part of one.
+    pub(crate) fn cache(&self, group: &Group<'_>) -> Option<&GroupCache> {
+        Some(&self.caches[self.groups.element_offset(group)?])
+    }
+
     /// Names the settings of [`Self::named_in_label`] that a group's label lacks.
     fn missing_in_label(&self, group: &Group<'_>) -> String {
         let row = group.config();
@@ -128,9 +147,15 @@ impl<'a> Context<'a> {
             Setting::Variant if group.directory() == 0 => false,
             _ => setting.differs_from_default(group.config()) || self.load_varies(group, *setting),
         };
-        Setting::except_system_and_replicas()
-            .filter(is_named)
-            .collect()
+        let find = || {
+            Setting::except_system_and_replicas()
+                .filter(is_named)
+                .collect()
+        };
+        match self.cache(group) {
+            Some(cache) => cache.settings_to_name.get_or_init(find).clone(),
+            None => find(),
+        }
     }
 
     /// Returns the settings that a label must name. A label appears beside the workload's name,

@@ -1,6 +1,6 @@
 //! The settings with which the rows of a table ran. A table itself has only those that vary.
 
-use std::collections::HashSet;
+use rustc_hash::FxHashSet;
 
 use super::{normalized, set_up};
 use crate::groups::group::Group;
@@ -14,7 +14,7 @@ use crate::report::document::{Cell, Table};
 pub(crate) struct Configurations {
     all: Vec<Configuration>,
     /// Their labels, and their cells as a key has them.
-    words: HashSet<String>,
+    words: FxHashSet<String>,
     /// The settings that they have in common.
     pub(crate) set_up: Table,
 }
@@ -27,7 +27,7 @@ struct Configuration {
     /// The cell of each setting that its system has, with the key of the column.
     cells: Vec<(&'static str, Cell)>,
     /// Its settings as a row's label would list them: `64 clients`.
-    labels: HashSet<String>,
+    labels: FxHashSet<String>,
 }
 
 impl Configuration {
@@ -54,7 +54,8 @@ impl Configurations {
     pub(crate) fn new(context: &Context<'_>) -> Self {
         let all: Vec<Configuration> = context.groups.iter().map(Configuration::new).collect();
         let cells = all.iter().flat_map(|one| &one.cells);
-        let mut words: HashSet<String> = cells.map(|(_, cell)| normalized(&cell.shown())).collect();
+        let mut words: FxHashSet<String> =
+            cells.map(|(_, cell)| normalized(&cell.shown())).collect();
         words.extend(all.iter().flat_map(|one| one.labels.iter().cloned()));
         Configurations {
             all,

@@ -22,7 +22,7 @@ pub(crate) use configurations::Configurations;
 pub(crate) use rows::{IN_ASCII, RowKeys, normalized};
 pub(crate) use set_up::SET_UP;
 
-use rows::parts;
+use rows::{Part, parts};
 
 use super::document::Table;
 
@@ -49,7 +49,7 @@ pub(crate) fn fits<'k>(
     row_key: &'k str,
 ) -> impl Iterator<Item = Fit<'k>> {
     let typed = normalized(row_key);
-    let parts: Vec<&str> = parts(&typed).collect();
+    let parts = parts(&typed);
     // Most tables lack a part of the key, which is much quicker to find than that no row fits.
     let tables: Vec<&KeyedTable<'_>> = tables.iter().filter(|one| one.has_all(&parts)).collect();
     let named: Vec<Option<Fit<'k>>> = tables.iter().map(|keyed| keyed.fit(row_key)).collect();
@@ -76,9 +76,9 @@ impl<'r> KeyedTable<'r> {
     }
 
     /// Whether each of these parts of a key names some row, or is a setting of the experiment.
-    fn has_all(&self, parts: &[&str]) -> bool {
-        let is_known = |part: &&str| self.rows.has_part(part) || self.configurations.has_word(part);
-        parts.iter().all(is_known)
+    fn has_all(&self, parts: &[Part<'_>]) -> bool {
+        let is_known = |part: &str| self.rows.has_part(part) || self.configurations.has_word(part);
+        parts.iter().all(|part| is_known(part.text))
     }
 
     /// Returns the rows that a key fits by what the table shows.

@@ -19,72 +19,98 @@ pub(crate) const IN_ASCII: [(char, &str); 6] = [
 pub(crate) struct RowKeys {
     /// They have no checksums, so errors list these.
     pub(crate) keys: Vec<String>,
-    /// Each key in ASCII: without its checksums, and as the table's CSV file has it.
-    in_ascii: Vec<Vec<String>>,
-    /// The rows that have each of the [`parts`] of these, in ascending order.
-    rows_by_part: FxHashMap<String, Vec<usize>>,
+    /// Each row's key in ASCII: without its checksums, and then as the table's CSV file has it.
+    in_ascii: Vec<Spelling>,
+    /// For each cell of a key, the indexes of the spellings that have each part, in ascending order.
+    spellings_by_part: Vec<FxHashMap<String, Vec<usize>>>,
     /// The rows of the main configurations, if the table is that of a built-in suite.
     main_rows: Option<Vec<usize>>,
 }
 
+struct Spelling {
+    row: usize,
+    key: String,
+}
+
+/// How a key fits a row that has all its parts. The strictest rule is first.
+#[derive(Clone, Copy)]
+enum Rule {
+    Whole,
+    /// A cell may contain `/`, so one row's whole key can be the beginning of another's.
+    FirstCells,
+    /// The row's cells list further settings.
+    SomeSettings,
+}
+
 impl RowKeys {
     pub(crate) fn new(table: &Table, is_built_in_suite: bool) -> Self {
-        let stored_keys: Vec<String> = table.rows.iter().map(|row| row_key(table, row)).collect();
-        let keys: Vec<String> = stored_keys
-            .iter()
-            .map(|key| without_checksums(key))
-            .collect();
-        let both = keys.iter().zip(&stored_keys);
-        let spellings = |(key, stored)| {
-            distinct(
-                distinct([key, stored])
-                    .into_iter()
-                    .map(|key: &String| normalized(key)),
-            )
-        };
-        let in_ascii: Vec<Vec<String>> = both.map(spellings).collect();
-        let mut rows_by_part: FxHashMap<String, Vec<usize>> = FxHashMap::default();
-        for (row, spellings) in in_ascii.iter().enumerate() {
-            for part in distinct(spellings.iter().flat_map(|key| parts(key))) {
-                rows_by_part.entry(part.to_owned()).or_default().push(row);
+        let mut keys = Vec::new();
+        let mut in_ascii = Vec::new();
+        for (row, cells) in table.rows.iter().enumerate() {
+            let stored = row_key(table, cells);
+            let short = without_checksums(&stored);
+            let spelling = |key| Spelling {
+                row,
+                key: normalized(key),
+            };
+            in_ascii.push(spelling(&short));
+            if stored != short {
+                in_ascii.push(spelling(&stored));
+            }
+            keys.push(short);
+        }
+        let mut spellings_by_part: Vec<FxHashMap<String, Vec<usize>>> = Vec::new();
+        for (at, spelling) in in_ascii.iter().enumerate() {
+            for part in parts(&spelling.key) {
+                if part.cell == spellings_by_part.len() {
+                    spellings_by_part.push(FxHashMap::default());
+                }
+                let with_part = spellings_by_part[part.cell].entry(part.text.to_owned());
+                with_part.or_default().push(at);
             }
         }
         RowKeys {
-            rows_by_part,
-            in_ascii,
             keys,
+            in_ascii,
+            spellings_by_part,
             main_rows: is_built_in_suite.then(|| table.preferred_rows.clone()),
         }
     }
 
     pub(super) fn has_part(&self, part: &str) -> bool {
-        self.rows_by_part.contains_key(part)
+        (self.spellings_by_part.iter()).any(|of_cell| of_cell.contains_key(part))
     }
 
     /// Returns the indexes of the rows that fit `wanted` by the strictest rule that any row meets.
     pub(crate) fn find(&self, wanted: &str) -> Vec<usize> {
         let wanted = &normalized(wanted);
-        let candidates = self.with_all_parts(wanted);
-        let matching = |matches: fn(&str, &str) -> bool| -> Vec<usize> {
-            let fits = |at: &usize| self.in_ascii[*at].iter().any(|key| matches(key, wanted));
-            candidates.iter().copied().filter(fits).collect()
-        };
-        // A cell may contain `/`, so one row's whole key can be the beginning of another's.
-        let mut found = matching(str::eq);
-        if found.is_empty() {
-            found = matching(begins_with);
+        let mut by_rule = [Vec::new(), Vec::new(), Vec::new()];
+        for at in self.with_all_parts(wanted) {
+            let Spelling { row, key } = &self.in_ascii[at];
+            let rule = match key.as_bytes().strip_prefix(wanted.as_bytes()) {
+                Some([]) => Rule::Whole,
+                Some([b'/', ..]) => Rule::FirstCells,
+                _ => Rule::SomeSettings,
+            };
+            by_rule[rule as usize].push(*row);
         }
-        if found.is_empty() {
-            found = matching(matches_with_extra_settings);
-        }
-        let (Some(main_rows), Some(&first)) = (&self.main_rows, found.first()) else {
+        let strictest = by_rule.iter_mut().find(|rows| !rows.is_empty());
+        let mut found = strictest.map_or_default(std::mem::take);
+        found.dedup();
+        let (Some(main_rows), &[first, _, ..]) = (&self.main_rows, &found[..]) else {
             return found;
         };
         // A setting that the key omits has the value of the suite's own configuration, which is first.
-        let named_cells = |at: usize| self.keys[at].split('/').take(wanted.split('/').count());
-        let clusters = |at: usize| named_cells(at).map(|cell| cell.split(", ").next());
+        let cell_count = beginnings(wanted).len();
+        let named_cells = |at: usize| {
+            let beginnings = beginnings(&self.keys[at]);
+            beginnings[cell_count.min(beginnings.len()) - 1]
+        };
+        let first_cells = named_cells(first);
+        let first_cluster = with_one_setting(&parts(first_cells), 0);
         found.retain(|at| {
-            named_cells(*at).eq(named_cells(first)) || clusters(*at).ne(clusters(first))
+            let cells = named_cells(*at);
+            cells == first_cells || with_one_setting(&parts(cells), 0) != first_cluster
         });
         if found.iter().any(|at| main_rows.contains(at)) {
             found.retain(|at| main_rows.contains(at));
@@ -92,17 +118,20 @@ impl RowKeys {
         found
     }
 
-    /// Returns the rows that have every part of a key. No rule lets it fit any other.
+    /// Returns the indexes of the spellings that have every part of a key in the same cell.
     fn with_all_parts(&self, key: &str) -> Vec<usize> {
-        let rows_with = |part| self.rows_by_part.get(part).map_or(&[][..], Vec::as_slice);
-        let mut lists: Vec<&[usize]> = parts(key).map(rows_with).collect();
-        lists.sort_by_key(|rows| rows.len());
+        let mut lists: Vec<&[usize]> = Vec::new();
+        for part in parts(key) {
+            let of_cell = self.spellings_by_part.get(part.cell);
+            match of_cell.and_then(|of_cell| of_cell.get(part.text)) {
+                Some(list) => lists.push(list),
+                None => return Vec::new(),
+            }
+        }
+        lists.sort_by_key(|list| list.len());
         let mut common = lists[0].to_vec();
-        for rows in lists[1..]
-            .iter()
-            .filter(|rows| rows.len() < self.keys.len())
-        {
-            common.retain(|row| rows.binary_search(row).is_ok());
+        for list in &lists[1..] {
+            common.retain(|at| list.binary_search(at).is_ok());
         }
         common
     }
@@ -126,71 +155,103 @@ impl RowKeys {
     pub(crate) fn shortest(&self) -> Vec<Option<&str>> {
         let mut fits_only = self.fits_only();
         let keys = self.keys.iter().enumerate();
-        keys.map(|(row, key)| beginnings(key).find(|beginning| fits_only(beginning, row)))
-            .collect()
+        keys.map(|(row, key)| {
+            beginnings(key)
+                .into_iter()
+                .find(|beginning| fits_only(beginning, row))
+        })
+        .collect()
     }
 
     /// Returns for each row the keys in ASCII that fit only it.
     pub(crate) fn spellings(&self) -> Vec<Vec<String>> {
         let mut fits_only = self.fits_only();
-        let spellings = |row: usize| {
-            let wholes = self.whole_spellings(row);
-            let candidates = distinct(wholes.iter().flat_map(|whole| beginnings(whole)));
-            let unique = candidates.into_iter().filter(|key| fits_only(key, row));
-            unique.map(str::to_owned).collect()
+        let spellings = |of_row: &[Spelling]| {
+            let wholes = whole_spellings(of_row);
+            let mut candidates = Vec::new();
+            for whole in &wholes {
+                candidates.append(&mut beginnings(whole));
+            }
+            let mut unique = Vec::new();
+            for key in distinct(candidates) {
+                if fits_only(key, of_row[0].row) {
+                    unique.push(key.to_owned());
+                }
+            }
+            unique
         };
-        (0..self.keys.len()).map(spellings).collect()
-    }
-
-    /// Returns a row's whole key, also with none or only one of the settings that
-    /// follow the first part of a cell.
-    fn whole_spellings(&self, index: usize) -> Vec<String> {
-        let mut wholes = self.in_ascii[index].clone();
-        let cells: Vec<Vec<&str>> = (self.in_ascii[index][0].split('/'))
-            .map(|cell| cell.split(", ").collect())
-            .collect();
-        for kept in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
-            let shortened = cells.iter().map(|parts| match parts.get(kept) {
-                Some(setting) if kept > 0 => format!("{}, {setting}", parts[0]),
-                _ => parts[0].to_owned(),
-            });
-            wholes.push(shortened.collect::<Vec<_>>().join("/"));
-        }
-        distinct(wholes)
+        let by_row = self.in_ascii.chunk_by(|one, next| one.row == next.row);
+        by_row.map(spellings).collect()
     }
 }
 
-/// Returns the cells of a key, with each setting of a cell apart.
-pub(super) fn parts(key: &str) -> impl Iterator<Item = &str> {
-    key.split('/').flat_map(|cell| cell.split(", "))
+/// Returns a row's whole key, also with none or only one of the settings that follow the first part
+/// of a cell.
+fn whole_spellings(of_row: &[Spelling]) -> Vec<String> {
+    let mut wholes: Vec<String> = of_row.iter().map(|one| one.key.clone()).collect();
+    let parts = parts(&of_row[0].key);
+    if let Some(last @ 1..) = parts.iter().map(|part| part.nth).max() {
+        wholes.extend((0..=last).map(|kept| with_one_setting(&parts, kept)));
+    }
+    wholes
+}
+
+/// Returns a key that has only the first part of each cell, and its `kept`th.
+fn with_one_setting(parts: &[Part<'_>], kept: usize) -> String {
+    let mut key = String::new();
+    for part in parts {
+        key += match (part.cell, part.nth) {
+            (0, 0) => "",
+            (_, 0) => "/",
+            (_, nth) if nth == kept => ", ",
+            _ => continue,
+        };
+        key += part.text;
+    }
+    key
+}
+
+/// A cell of a key, or one of its comma-separated settings.
+pub(super) struct Part<'k> {
+    cell: usize,
+    /// Its index within the cell.
+    nth: usize,
+    pub(super) text: &'k str,
+}
+
+pub(super) fn parts(key: &str) -> Vec<Part<'_>> {
+    let mut parts = Vec::new();
+    let mut cell = 0;
+    let mut nth = 0;
+    let mut start = 0;
+    let mut rest = key.as_bytes();
+    loop {
+        if let [] | [b'/', ..] | [b',', b' ', ..] = rest {
+            let end = key.len() - rest.len();
+            let text = &key[start..end];
+            parts.push(Part { cell, nth, text });
+            (cell, nth, start) = match rest {
+                [b'/', ..] => (cell + 1, 0, end + "/".len()),
+                _ => (cell, nth + 1, end + ", ".len()),
+            };
+        }
+        let [_, after @ ..] = rest else { return parts };
+        rest = after;
+    }
 }
 
 /// Returns the first cell of a key, the first two, and so on.
-fn beginnings(key: &str) -> impl Iterator<Item = &str> {
-    let ends = key.match_indices('/').map(|(end, _)| end);
-    ends.chain([key.len()]).map(|end| &key[..end])
-}
-
-/// Whether a row's key begins with the wanted cells.
-fn begins_with(key: &str, wanted: &str) -> bool {
-    let rest = key.strip_prefix(wanted);
-    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-}
-
-/// Like [`begins_with`], but each cell of the key may list further comma-separated settings.
-fn matches_with_extra_settings(key: &str, wanted: &str) -> bool {
-    let mut cells = key.split('/');
-    wanted.split('/').all(|wanted_cell| {
-        cells
-            .next()
-            .is_some_and(|cell| has_all_settings(cell, wanted_cell))
-    })
-}
-
-fn has_all_settings(cell: &str, wanted_cell: &str) -> bool {
-    wanted_cell
-        .split(", ")
-        .all(|wanted| cell.split(", ").any(|setting| setting == wanted))
+fn beginnings(key: &str) -> Vec<&str> {
+    let mut beginnings = Vec::new();
+    let mut rest = key.as_bytes();
+    while let [byte, after @ ..] = rest {
+        if *byte == b'/' {
+            beginnings.push(&key[..key.len() - rest.len()]);
+        }
+        rest = after;
+    }
+    beginnings.push(key);
+    beginnings
 }
 
 /// Returns the text cells before the first number, without marks.
@@ -212,24 +273,21 @@ fn without_checksums(key: &str) -> String {
 
 /// Returns `key` as it can be typed.
 pub(crate) fn normalized(key: &str) -> String {
-    let mut pairs = key.as_bytes().array_windows();
-    // TeX drops the spaces around each part of a key.
-    if pairs.any(|pair| matches!(pair, b" /" | b"/ ")) {
-        let parts: Vec<String> = key.split('/').map(normalized).collect();
-        return parts.join("/");
-    }
-    if key.is_ascii() {
-        return key.trim().to_owned();
-    }
-    let mut typed = String::with_capacity(key.len());
-    for c in key.trim().chars() {
-        if !c.is_ascii()
-            && let Some((_, ascii)) = IN_ASCII.iter().find(|(sign, _)| *sign == c)
-        {
-            typed.push_str(ascii);
-        } else {
-            typed.push(c);
+    let mut rest = key.as_bytes();
+    while let [_, after @ ..] = rest {
+        // TeX drops the spaces around each part of a key.
+        if let [b' ', b'/', ..] | [b'/', b' ', ..] = rest {
+            let parts: Vec<String> = key.split('/').map(normalized).collect();
+            return parts.join("/");
         }
+        rest = after;
+    }
+    let mut typed = key.trim().to_owned();
+    for (sign, ascii) in &IN_ASCII {
+        if typed.is_ascii() {
+            break;
+        }
+        typed = typed.replace(*sign, ascii);
     }
     typed
 }

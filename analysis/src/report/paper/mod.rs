@@ -14,7 +14,6 @@ mod conditions;
 mod experiments;
 mod floats;
 mod generated;
-mod key_comments;
 mod latency;
 mod latex;
 mod macros;
@@ -22,6 +21,7 @@ mod method;
 mod microbench;
 mod passages;
 mod questions;
+mod quotable;
 mod replicas;
 mod roles;
 mod saturation;
@@ -48,12 +48,10 @@ use crate::report::document::Text;
 use crate::report::outline::names::Name;
 use crate::report::outline::{Entry, Outline, Part, PartReport};
 use crate::report::output::table::latex::escape::escape;
-use crate::report::output::values::{self, Values};
-use crate::report::sections::compose::Plots;
+use crate::report::output::values;
 use crate::report::sections::finding::Form;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary;
-use crate::report::single_experiment::OwnReport;
 use crate::report::wording::consistency_verdict::ConsistencyVerdict;
 use crate::{AnalysisError, io_failure};
 use author::{AuthorFiles, Manuscript};
@@ -64,6 +62,7 @@ use generated::GeneratedFile;
 use latex::GENERATED;
 use passages::Kept;
 use questions::PaperSection;
+use quotable::Tables;
 use roles::BeforeAndAfter;
 
 const MAIN: &str = include_str!("main.tex");
@@ -124,14 +123,13 @@ pub fn write_paper(
     let reports = reports.map(|entry| entry.part.experiment_report());
     let named_exam = answering.filter(|entry| entry.part.name.is_some());
     let has_pieces = !with_subsection.is_empty() || named_exam.is_some();
-    let shown = || {
-        rayon::join(
-            || rayon::join(|| questions.report(), || reports.collect::<Vec<_>>()),
-            || (union.as_ref().map(Part::overview), Context::new(data)),
-        )
-    };
-    let (((questions, reports), (union, all_systems)), (own_reports, values)) =
-        rayon::join(shown, || quotable(&outline, &contexts, has_pieces));
+    let ((questions, reports), (union, all_systems, main_system)) = rayon::join(
+        || rayon::join(|| questions.report(), || reports.collect::<Vec<_>>()),
+        || {
+            let overview = union.as_ref().map(Part::overview);
+            (overview, Context::new(data), data.of_system(&data.subject))
+        },
+    );
     let presented = union.as_ref().or(reports.first()).unwrap_or(&questions);
     let comparisons = zip(&outline.entries, &contexts);
     let comparisons = comparisons.filter_map(|(entry, context)| {
@@ -139,7 +137,7 @@ pub fn write_paper(
         context.comparison.as_deref().or(own)
     });
     let results = Results {
-        main_system: &data.of_system(&data.subject),
+        main_system: &main_system,
         all_systems: &all_systems,
         comparisons: comparisons.collect(),
         questions: &questions,
@@ -157,6 +155,14 @@ pub fn write_paper(
     if let Some((entry, report)) = &named_exam {
         all.push(Experiment::new(entry, report, &data.subject));
     }
+    let shown: Vec<&PartReport<'_>> = reports.iter().chain([&questions]).collect();
+    let ((mut sections, left_out), (tables, values)) = rayon::join(
+        || {
+            let sections = questions::sections(&results, &all[..with_subsection.len()]);
+            (sections, advice::left_out(&outline, &questions))
+        },
+        || quotable::of_entries(&outline, &contexts, &shown, has_pieces),
+    );
     for (entry, values) in zip(&outline.entries, &values) {
         if let Some(experiment) = all.iter_mut().find(|one| one.name.id == entry.name.id) {
             experiment.list_macros(values);
@@ -167,7 +173,6 @@ pub fn write_paper(
 
     let names: Vec<&Name> = all.iter().map(|experiment| experiment.name).collect();
     let manuscript = Manuscript::read(&author, MAIN, &names);
-    let mut sections = questions::sections(&results, experiments);
     let ambiguous = assign_labels(&mut sections, experiments);
     let mut wanted = macros::sections(&sections, experiments);
     wanted.insert(macros::main_system(&data.subject));
@@ -175,12 +180,15 @@ pub fn write_paper(
     wanted.extend(criterion.map(|_| microbench::SWITCH.to_owned()));
     let kept = keep_passages(&manuscript, &wanted, &mut sections, data, out)?;
 
-    let keyed: Vec<_> = own_reports.iter().map(OwnReport::keyed).collect();
+    let keyed: Vec<_> = tables.iter().map(Tables::keyed).collect();
     let (numbers, mut files) = rayon::join(
         || values::file(&all_systems, &values, &keyed),
         || {
             let mut files = texts_and_plots(&results, &sections, exam, experiments);
             files.par_extend(all.par_iter().flat_map(|one| one.files(&all)));
+            for of_entry in &tables {
+                of_entry.append_keys(&mut files);
+            }
             files
         },
     );
@@ -188,7 +196,6 @@ pub fn write_paper(
     macros += &macros::subject(results.main_system);
     macros += &macros::define_switches(&kept.switches);
     files.push(list_of_subsections(&outline, exam, experiments));
-    key_comments::append(&mut files, &own_reports);
     let former = manuscript.former_experiments(&names);
     files.extend(former.iter().copied().map(subsection::placeholder));
     files.push(GeneratedFile::tex("values", &macros));
@@ -211,7 +218,7 @@ pub fn write_paper(
         data.ignored_names(),
         numbers.notes,
         advice::on_named_criterion(arguments, criterion),
-        advice::left_out(&outline, &questions),
+        left_out,
         advice::on_other_systems(&results),
         advice::on_labels(&ambiguous),
         advice::on_passages(&kept, &sections, experiments),
@@ -301,28 +308,6 @@ fn assign_labels(sections: &mut [PaperSection], experiments: &[Experiment<'_>]) 
         section.floats.claim_labels(&mut labels);
     }
     ambiguous
-}
-
-/// Returns the tables and the values that an author can quote. There is a context for each entry.
-/// `has_pieces` says whether any experiment has files of its own.
-fn quotable<'a>(
-    outline: &Outline,
-    contexts: &[Context<'a>],
-    has_pieces: bool,
-) -> (Vec<OwnReport>, Vec<Values<'a>>) {
-    let has_prefixes = outline.entries.len() > 1 || has_pieces;
-    let quotable = |(entry, context): (&Entry, &Context<'a>)| {
-        let has_prefix = has_prefixes && entry.part.is_experiment();
-        let prefix = has_prefix.then(|| entry.name.macro_prefix());
-        rayon::join(
-            || OwnReport::new(entry, context, Plots::Omitted),
-            || Values::new(context, prefix, &entry.findings(context)),
-        )
-    };
-    (&outline.entries, contexts)
-        .into_par_iter()
-        .map(quotable)
-        .unzip()
 }
 
 /// Inputs the subsections in the user's order. A document with the answers of the `exam` skips its subsection.

@@ -3,10 +3,10 @@
 //! TeX resolves nothing. Each row gets the spellings of its key that the resolver of write-ups leads to
 //! this row alone, and `lookup.tex` looks them up.
 
-use std::collections::HashMap;
 use std::fmt::Write as _;
 
 use rayon::prelude::*;
+use rustc_hash::FxHashMap;
 
 use crate::lists::{distinct, grouped_by};
 use crate::prose::text_if;
@@ -57,11 +57,10 @@ impl Lookup {
     pub(super) fn new(by_name: &[Vec<KeyedTable<'_>>]) -> Lookup {
         let tables = by_name.par_iter().flat_map_iter(|same_name| {
             // Many experiments have the same keys, and each is looked up only once.
-            let mut known: HashMap<String, bool> = HashMap::new();
+            let mut known: FxHashMap<String, bool> = FxHashMap::default();
             let mut needs_name = move |key: &String| {
-                let fits_several =
-                    || same_name.len() > 1 && keys::fits(same_name, key).nth(1).is_some();
-                *known.entry(key.clone()).or_insert_with(fits_several)
+                let fits_several = || keys::fits(same_name, key).nth(1).is_some();
+                same_name.len() > 1 && *known.entry(key.clone()).or_insert_with(fits_several)
             };
             same_name.iter().map(move |one| table(one, &mut needs_name))
         });
@@ -97,27 +96,34 @@ fn table(keyed: &KeyedTable<'_>, mut needs_name: impl FnMut(&String) -> bool) ->
         .collect();
     let column_keys: Vec<String> = columns.iter().map(|(key, _)| key.clone()).collect();
     // `lookup.tex` stores each key under such a name.
-    let stored_bytes = |kind: &str, experiment: &str, keys: &[String]| {
-        let beginning = format!("telegraft {kind}/{experiment}/{name}/").len();
-        keys.iter().map(|key| beginning + key.len()).sum::<usize>()
-    };
-    let mut name_bytes = stored_bytes("column", experiment, &column_keys);
+    let beginning = |kind, experiment| format!("telegraft {kind}/{experiment}/{name}/").len();
+    let column_bytes = beginning("column", experiment);
+    let row_bytes = beginning("row", experiment);
+    let unnamed_row_bytes = beginning("row", "");
+    let mut name_bytes = column_keys.iter().map(|key| column_bytes + key.len()).sum();
     let mut text = format!(
         "\n\\TelegraftTable{{{experiment}}}{{{name}}}{{{}}}\n",
         braced(column_keys)
     );
     for (row, spellings) in keyed.rows.spellings().into_iter().enumerate() {
-        let (with_name, without_name): (Vec<String>, Vec<String>) =
-            spellings.into_iter().partition(&mut needs_name);
-        name_bytes += stored_bytes("row", "", &without_name)
-            + stored_bytes("row", experiment, &without_name)
-            + stored_bytes("row", experiment, &with_name);
-        let [without_name, with_name] =
-            [without_name, with_name].map(|keys| braced(keys.iter().filter_map(|key| typed(key))));
-        let quotes = columns
-            .iter()
-            .map(|(_, column)| column.quote(keyed.table, row));
-        let cells = braced(quotes.map(latex));
+        let mut with_name = String::new();
+        let mut without_name = String::new();
+        for key in &spellings {
+            name_bytes += row_bytes + key.len();
+            let list = if needs_name(key) {
+                &mut with_name
+            } else {
+                name_bytes += unnamed_row_bytes + key.len();
+                &mut without_name
+            };
+            if let Some(typed) = typed(key) {
+                push_braced(list, &typed);
+            }
+        }
+        let mut cells = String::new();
+        for (_, column) in &columns {
+            push_braced(&mut cells, &latex(column.quote(keyed.table, row)));
+        }
         let _ = writeln!(
             text,
             "\\TelegraftRow{{{without_name}}}{{{with_name}}}{{{cells}}}"
@@ -128,35 +134,51 @@ fn table(keyed: &KeyedTable<'_>, mut needs_name: impl FnMut(&String) -> bool) ->
 
 fn latex(quote: Quote) -> String {
     match quote {
-        Quote::Value { cell, reasons } => {
-            latex_cell::latex(&cell) + &text_if(!reasons.is_empty(), "\\TelegraftMark")
-        }
+        Quote::Value { cell, reasons } if reasons.is_empty() => latex_cell::latex(&cell),
+        Quote::Value { cell, .. } => latex_cell::latex(&cell) + "\\TelegraftMark",
         Quote::Elsewhere(column) => format!("\\TelegraftElsewhere{{{column}}}"),
         Quote::NotConstant => "\\TelegraftNotConstant".to_owned(),
     }
 }
 
 fn braced(items: impl IntoIterator<Item = String>) -> String {
-    items
-        .into_iter()
-        .map(|item| format!("{{{item}}}"))
-        .collect()
+    let mut text = String::new();
+    for item in items {
+        push_braced(&mut text, &item);
+    }
+    text
+}
+
+fn push_braced(text: &mut String, item: &str) {
+    text.push('{');
+    text.push_str(item);
+    text.push('}');
 }
 
 /// Returns a part of a key as an author types it; `None` if TeX would read other characters.
 fn typed(key: &str) -> Option<String> {
-    let mut escaped = String::with_capacity(key.len());
-    let mut previous = None;
-    for c in key.chars() {
-        match (previous.replace(c), c) {
-            (Some('^'), '^') | (Some(' '), ' ') | (_, '\\') => return None,
-            _ if c.is_control() => return None,
-            (_, '%' | '#' | '{' | '}') => escaped.push('\\'),
+    let mut escaped = String::new();
+    let mut copied = 0;
+    let mut rest = key.as_bytes();
+    while let [_, after @ ..] = rest {
+        match rest {
+            // The last two patterns are the control characters in UTF-8.
+            [b'^', b'^', ..]
+            | [b' ', b' ', ..]
+            | [b'\\', ..]
+            | [..0x20 | 0x7f, ..]
+            | [0xc2, 0x80..0xa0, ..] => return None,
+            [b'%' | b'#' | b'{' | b'}', ..] => {
+                let at = key.len() - rest.len();
+                escaped += &key[copied..at];
+                escaped.push('\\');
+                copied = at;
+            }
             _ => {}
         }
-        escaped.push(c);
+        rest = after;
     }
-    Some(escaped)
+    Some(escaped + &key[copied..])
 }
 
 /// TeX takes the last `/` of a key for the beginning of its column, and replaces signs such as `×`.

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use rustc_hash::FxHashSet;
 use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
@@ -11,8 +10,8 @@ use telegraft_formats::systems::System;
 use super::spelling::camel_case;
 use crate::groups::group::Group;
 use crate::groups::id;
-use crate::groups::settings::Aspect;
-use crate::lists::grouped_by;
+use crate::groups::settings::{Aspect, Settings};
+use crate::lists::{distinct, grouped_by};
 use crate::prose::text_if;
 use crate::report::context::Context;
 use crate::report::wording::precedence::{Precedence, is_base_of_suite};
@@ -154,7 +153,9 @@ pub(super) struct Configuration<'a> {
     pub(super) names: Vec<Name>,
     /// The position of its first directory on the command line.
     pub(super) directory: usize,
-    properties: FxHashSet<Property>,
+    /// The value of each aspect.
+    settings: Settings,
+    directories: Vec<String>,
     row: Option<&'a RunLine>,
     /// The setting along which a curve runs.
     along: Option<Setting>,
@@ -177,9 +178,11 @@ impl Naming<'_> {
     ) -> Configuration<'a> {
         let context = self.context;
         let row = group.config();
-        let sources = group.runs.iter().map(|run| run.source);
-        let directories: FxHashSet<&String> =
-            sources.map(|at| &context.data.sources[at].name).collect();
+        let sources = distinct(group.runs.iter().map(|run| run.source));
+        let directories = sources
+            .iter()
+            .map(|at| context.data.sources[*at].name.clone());
+        let directories: Vec<String> = directories.collect();
         let precedence = Precedence::of_group(context, group);
 
         let mut names = vec![self.in_summary.name_without_defaults(row, along)];
@@ -202,14 +205,12 @@ impl Naming<'_> {
         let first_directory = directories.iter().min();
         names.extend(first_directory.map(|directory| full_name.in_directory(directory)));
 
-        let mut properties: FxHashSet<Property> =
-            Aspect::all().map(|aspect| property(aspect, row)).collect();
-        properties.extend(directories.into_iter().cloned().map(Property::Directory));
         Configuration {
             stem: cluster_name(row) + &camel_case(&row.workload),
             names,
             directory: context.source(group).position,
-            properties,
+            settings: group.settings.clone(),
+            directories,
             row: Some(row),
             along,
         }
@@ -227,7 +228,13 @@ impl Configuration<'_> {
 
     pub(super) fn fits(&self, name: &Name) -> bool {
         let mut named = name.properties.iter();
-        named.all(|property| self.properties.contains(property))
+        named.all(|property| match property {
+            Property::Aspect(name, value) => self
+                .settings
+                .iter()
+                .any(|(aspect, own)| own == value && aspect.name() == *name),
+            Property::Directory(directory) => self.directories.contains(directory),
+        })
     }
 
     /// Returns the name with the settings that vary among several experiments.

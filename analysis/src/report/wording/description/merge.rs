@@ -4,8 +4,7 @@
 //! phrase names its configurations. If the output has no names for them, the item counts them, and
 //! lists the values if there are several.
 
-use std::collections::HashSet;
-
+use rustc_hash::FxHashSet;
 use telegraft_formats::settings::Setting;
 
 use super::names::{Namer, NamingKey, SUBJECT, title_with_unit};
@@ -49,9 +48,14 @@ impl Merger<'_> {
             content,
         };
         let truths = self.truths();
-        let is_uniform = truths.iter().flatten().collect::<HashSet<_>>().len() == 1;
+        let (_, any) = unshown[0];
+        let is_uniform = truths.iter().flatten().all(|truth| *truth == any.phrase);
         let mut namer = Namer::new(self.property, self.naming_keys, &truths);
-        let by_phrase = grouped_by(unshown.iter().copied(), |&(_, said)| &said.phrase);
+        let by_phrase = if is_uniform {
+            vec![unshown]
+        } else {
+            grouped_by(unshown, |&(_, said)| &said.phrase)
+        };
         let rule_count = by_phrase
             .iter()
             .filter(|same| same[0].1.can_be_rule)
@@ -83,10 +87,19 @@ impl Merger<'_> {
 
     /// Returns the statements that the output does not make by itself, with their groups' indexes.
     fn unshown(&self) -> Vec<(usize, &Statement)> {
-        let all = self.statements.iter().enumerate();
-        all.filter_map(|(at, statement)| Some((at, statement.as_ref()?)))
-            .filter(|(_, statement)| !statement.is_shown && !statement.phrase.is_empty())
-            .collect()
+        let mut unshown = Vec::new();
+        for (at, statement) in self.statements.iter().enumerate() {
+            if let Some(
+                said @ Statement {
+                    is_shown: false, ..
+                },
+            ) = statement
+                && !said.phrase.is_empty()
+            {
+                unshown.push((at, said));
+            }
+        }
+        unshown
     }
 
     /// Returns the phrase that is true of each group. It is empty if every phrase would be false,
@@ -172,7 +185,7 @@ impl Merger<'_> {
     /// Says for which groups one of the unshown phrases holds, if no key names them.
     fn extent_of_unshown(&self, truths: &[Option<&str>]) -> Extent {
         let unshown = self.unshown();
-        let phrases: HashSet<&str> = unshown.iter().map(|(_, said)| &*said.phrase).collect();
+        let phrases: FxHashSet<&str> = unshown.iter().map(|(_, said)| &*said.phrase).collect();
         let applicable = (0..truths.len()).filter(|at| truths[*at].is_some());
         let (members, others): (Vec<usize>, Vec<usize>) =
             applicable.partition(|at| truths[*at].is_some_and(|phrase| phrases.contains(phrase)));

@@ -22,7 +22,7 @@ use std::fmt;
 use merge::Merger;
 use names::NamingKey;
 pub(crate) use names::title;
-pub(crate) use statement::notable_settings;
+pub(crate) use statement::{OwnStatements, notable_settings};
 use statement::{Prominence, Property};
 use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;

@@ -1,7 +1,6 @@
 //! Names the configurations for which a phrase holds, so that no name fits any other configuration.
 
-use std::collections::{HashMap, HashSet};
-
+use rustc_hash::{FxHashMap, FxHashSet};
 use telegraft_formats::settings::Setting;
 
 use super::Scope;
@@ -104,7 +103,7 @@ pub(super) struct Namer<'n> {
     /// The phrase that is true of each group; `None` if readers apply no phrase to it.
     truths: &'n [Option<&'n str>],
     /// For each set of indexes of `keys`, the names that fit groups with different phrases.
-    ambiguous: HashMap<Vec<usize>, HashSet<String>>,
+    ambiguous: FxHashMap<Vec<usize>, FxHashSet<String>>,
 }
 
 impl<'n> Namer<'n> {
@@ -125,7 +124,7 @@ impl<'n> Namer<'n> {
         Namer {
             keys: keys.iter().filter(can_name).collect(),
             truths,
-            ambiguous: HashMap::new(),
+            ambiguous: FxHashMap::default(),
         }
     }
 
@@ -167,10 +166,10 @@ impl<'n> Namer<'n> {
         })
     }
 
-    fn ambiguous_names(&mut self, keys: Vec<usize>) -> &HashSet<String> {
+    fn ambiguous_names(&mut self, keys: Vec<usize>) -> &FxHashSet<String> {
         if !self.ambiguous.contains_key(&keys) {
-            let mut first_phrases = HashMap::new();
-            let mut ambiguous = HashSet::new();
+            let mut first_phrases = FxHashMap::default();
+            let mut ambiguous = FxHashSet::default();
             for (at, truth) in self.truths.iter().enumerate() {
                 let Some(phrase) = truth else { continue };
                 let name = self.name(&keys, at);
@@ -185,14 +184,15 @@ impl<'n> Namer<'n> {
 
     /// For example `chat with 5 replicas`.
     fn name(&self, keys: &[usize], group: usize) -> String {
-        let words = keys
-            .iter()
-            .map(|key| self.keys[*key].words[group].as_deref());
-        match &words.flatten().collect::<Vec<_>>()[..] {
-            [] => String::new(),
-            [only] => (*only).to_owned(),
-            [first, others @ ..] => format!("{first} with {}", others.join(", ")),
+        let mut name = String::new();
+        let mut separator = "";
+        for key in keys {
+            if let Some(words) = &self.keys[*key].words[group] {
+                name = name + separator + words;
+                separator = if separator.is_empty() { " with " } else { ", " };
+            }
         }
+        name
     }
 }
 

@@ -1,5 +1,7 @@
 //! Decides what a description says about one configuration, and how prominently.
 
+use std::sync::OnceLock;
+
 use telegraft_formats::places::Places;
 use telegraft_formats::results::{ArrivalModel, EventKind, LogStorage};
 use telegraft_formats::settings::Setting;
@@ -139,6 +141,15 @@ impl Statement {
     }
 }
 
+/// What all descriptions of one configuration have in common, whatever their outputs show.
+#[derive(Debug)]
+pub(crate) struct OwnStatements {
+    places: Option<Places>,
+    notable: Vec<Setting>,
+    /// The results of [`Configuration::own_statement`], in the order of [`Property::all`].
+    by_property: Vec<OnceLock<Option<Statement>>>,
+}
+
 /// Returns each property that an output may have, with a statement for each group; `None` where it
 /// does not apply. `shown` has the keys that the output shows for each group.
 pub(super) fn all(
@@ -152,26 +163,46 @@ pub(super) fn all(
     let benchmarks = groups.iter().filter(|group| !group.is_stress());
     let seconds = distinct(benchmarks.map(|group| all_digits(group.config().warmup_s)));
     let warm_up = format!("a warm-up of {} s", listed(seconds, "or"));
-    let configurations: Vec<Configuration<'_>> = std::iter::zip(groups, shown)
-        .map(|(group, shown)| Configuration {
+    let properties = Property::all();
+    let uncached: Vec<_> = groups.iter().map(|_| OnceLock::new()).collect();
+    let mut configurations = Vec::new();
+    for ((group, shown), uncached) in groups.iter().zip(shown).zip(&uncached) {
+        let cache = context
+            .cache(group)
+            .map_or(uncached, |cache| &cache.statements);
+        let own = cache.get_or_init(|| OwnStatements {
+            places: group.config().places(),
+            notable: notable_settings(context, group),
+            by_property: vec![OnceLock::new(); properties.len()],
+        });
+        configurations.push(Configuration {
             context,
             scope,
             group,
             networks: &networks,
-            places: group.config().places(),
-            notable: notable_settings(context, group),
+            own,
             shown,
             is_beside_closed_loop: has_closed_loop,
             warm_up: &warm_up,
-        })
-        .collect();
-    let statements = |property| {
-        let each = configurations.iter().map(|one| one.statement(property));
-        (property, each.collect())
+        });
+    }
+    let has_places = configurations.iter().any(|one| one.own.places.is_some());
+    let notable = distinct(configurations.iter().flat_map(|one| &one.own.notable));
+    // Most settings need no words, because all statements on them would be `Prominence::Assumed`.
+    let may_be_stated = |setting: Setting| {
+        STATED_WITH_DEFAULTS.contains(&setting)
+            || has_places
+            || notable.contains(&&setting)
+            || scope.selected.contains(&Key::Of(setting))
     };
-    let mut properties = Property::all();
-    properties.retain(|property| configurations.iter().any(|one| one.may_state(*property)));
-    properties.into_iter().map(statements).collect()
+    let mut all = Vec::new();
+    for (at, property) in properties.into_iter().enumerate() {
+        if property.setting().is_none_or(may_be_stated) {
+            let each = configurations.iter().map(|one| one.statement(property, at));
+            all.push((property, each.collect()));
+        }
+    }
+    all
 }
 
 /// Returns for each group the keys whose values the output shows.
@@ -240,8 +271,7 @@ struct Configuration<'c> {
     scope: &'c Scope,
     group: &'c Group<'c>,
     networks: &'c sites::Networks,
-    places: Option<Places>,
-    notable: Vec<Setting>,
+    own: &'c OwnStatements,
     shown: Vec<Key>,
     is_beside_closed_loop: bool,
     /// The phrase on the warm-ups of all configurations.
@@ -249,19 +279,12 @@ struct Configuration<'c> {
 }
 
 impl Configuration<'_> {
-    /// Whether its statement can be more than [`Prominence::Assumed`]. Most settings need no words.
-    fn may_state(&self, property: Property) -> bool {
-        property.setting().is_none_or(|setting| {
-            STATED_WITH_DEFAULTS.contains(&setting)
-                || self.places.is_some()
-                || self.notable.contains(&setting)
-                || self.scope.selected.contains(&Key::Of(setting))
-        })
-    }
-
-    fn statement(&self, property: Property) -> Option<Statement> {
-        let Configuration { context, group, .. } = *self;
+    /// `at` is the index of the property in [`Property::all`].
+    fn statement(&self, property: Property, at: usize) -> Option<Statement> {
+        let group = self.group;
         let row = group.config();
+        let own =
+            || (self.own.by_property[at].get_or_init(|| self.own_statement(property))).clone();
         match property {
             Property::Key(Key::Workload) => {
                 let name = self.scope.own_name(Key::Workload, group);
@@ -273,8 +296,21 @@ impl Configuration<'_> {
                 })
             }
             Property::Key(Key::Of(setting)) => {
-                Some(self.with_own_name(setting, self.on_setting(setting)?))
+                Some(self.with_own_name(setting, self.on_setting(setting, own)?))
             }
+            Property::WarmUp => (!group.is_stress()).then(|| Statement::detail(self.warm_up)),
+            Property::SitePairs => self.networks.unlisted_pairs(row).map(Statement::detail),
+            _ => own(),
+        }
+    }
+
+    /// ⚠ The result is cached, so it must depend on neither the output nor the other configurations.
+    fn own_statement(&self, property: Property) -> Option<Statement> {
+        let Configuration { context, group, .. } = *self;
+        let row = group.config();
+        match property {
+            Property::Key(Key::Workload) | Property::WarmUp | Property::SitePairs => None,
+            Property::Key(Key::Of(setting)) => self.own_on_setting(setting),
             Property::Hosts => site::testbed(context.data, group.runs[0]).map(Statement::notable),
             Property::Replay => load::replay(context, group).map(Statement::notable),
             Property::ThinkTime => load::think_time(context, group).map(Statement::notable),
@@ -289,8 +325,6 @@ impl Configuration<'_> {
                 (!phrases.is_empty())
                     .then(|| Statement::new(phrases.join(", "), Prominence::Detail))
             }
-            Property::WarmUp => (!group.is_stress()).then(|| Statement::detail(self.warm_up)),
-            Property::SitePairs => self.networks.unlisted_pairs(row).map(Statement::detail),
             Property::DelayProxies if has_proxies(row) => {
                 Some(Statement::detail("delays injected by proxies"))
             }
@@ -318,13 +352,17 @@ impl Configuration<'_> {
         }
     }
 
-    /// ⚠ A setting that this states although it is not notable must be in [`STATED_WITH_DEFAULTS`].
-    fn on_setting(&self, setting: Setting) -> Option<Statement> {
+    /// Adapts the configuration's `own` statement on a setting to the output.
+    fn on_setting(
+        &self,
+        setting: Setting,
+        own: impl Fn() -> Option<Statement>,
+    ) -> Option<Statement> {
         let row = self.group.config();
         // A stored name may have a checksum where the label has the times.
         let lacks_label = self.scope.shows_stored_names && row.label_of(setting).is_some();
         let is_shown = self.shown.contains(&Key::Of(setting)) && !lacks_label;
-        if let Some(places) = &self.places
+        if let Some(places) = &self.own.places
             && let Some(phrase) = self.networks.phrase(setting, row, places)
         {
             let is_among_sites = self.scope.shows_sites && setting != Setting::RoundTrips;
@@ -332,10 +370,27 @@ impl Configuration<'_> {
                 value: sites::value(setting, places),
                 is_shown: is_among_sites || (is_shown && sites::cell_says_all(setting, row)),
                 // This phrase says nothing about runs without a slow replica.
-                can_be_rule: setting == Setting::SlowReplica && !self.notable.contains(&setting),
+                can_be_rule: setting == Setting::SlowReplica
+                    && !self.own.notable.contains(&setting),
                 ..Statement::notable(phrase)
             });
         }
+        if setting == Setting::Rate {
+            return self.on_rate(is_shown);
+        }
+        let mut statement = own()?;
+        statement.is_shown &= is_shown;
+        if self.scope.selected.contains(&Key::Of(setting)) {
+            statement.prominence = Prominence::Notable;
+        }
+        Some(statement)
+    }
+
+    /// Returns the statement for an output that shows the setting.
+    ///
+    /// ⚠ A setting that this states although it is not notable must be in [`STATED_WITH_DEFAULTS`].
+    fn own_on_setting(&self, setting: Setting) -> Option<Statement> {
+        let row = self.group.config();
         if setting == Setting::Fault
             && let Some(schedule) = self.long_fault_schedule()
         {
@@ -345,13 +400,12 @@ impl Configuration<'_> {
             });
         }
         match setting {
-            Setting::Rate => return self.on_rate(is_shown),
             Setting::Durability if self.lacks_expected_fsync() => {
                 return Some(Statement::notable(
                     "no fsync before the response".to_owned(),
                 ));
             }
-            Setting::SlowReplica if !self.notable.contains(&setting) => return None,
+            Setting::SlowReplica if !self.own.notable.contains(&setting) => return None,
             // No setting shows that a system offers only local reads.
             Setting::Consistency if row.has_only_local_reads() => {
                 let has_reads = share_of_sends(self.context, self.group) < 1.0;
@@ -364,11 +418,10 @@ impl Configuration<'_> {
             Setting::System => system::is_default(row),
             Setting::Replicas => false,
             Setting::Clients if self.group.is_open() => false,
-            Setting::Variant => !self.notable.contains(&setting),
+            Setting::Variant => !self.own.notable.contains(&setting),
             _ => !setting.differs_from_default(row),
         };
-        let is_notable = self.notable.contains(&setting)
-            || self.scope.selected.contains(&Key::Of(setting))
+        let is_notable = self.own.notable.contains(&setting)
             || (!is_default && matches!(setting, Setting::System | Setting::Replicas));
         let (phrase, usual_prominence) = self.phrase_and_usual_prominence(setting);
         Some(Statement {
@@ -383,7 +436,7 @@ impl Configuration<'_> {
                 _ => english::amount(setting, row),
             }),
             can_be_rule: is_default,
-            is_shown,
+            is_shown: true,
         })
     }
 
