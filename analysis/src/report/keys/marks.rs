@@ -8,12 +8,19 @@ pub(super) fn reasons(table: &Table, row: &[Cell], column: usize) -> Vec<String>
     if column < names.len() {
         return Vec::new();
     }
-    let mut sources: Vec<&Cell> = names.iter().chain([&row[column]]).collect();
+    let mut sources: Vec<&Cell> = names.iter().collect();
+    sources.push(&row[column]);
     if table.columns[column].kind == ColumnKind::Interval {
         sources.extend(row[..column].last());
     }
     let remark = table.position("remark").map(|at| &row[at]);
     sources.extend(remark);
+    let is_plain = |cell: &&Cell| {
+        !(cell.is_doubted() || cell.is_marked() || matches!(cell.without_doubts(), Cell::Sparse(_)))
+    };
+    if sources.iter().all(is_plain) {
+        return Vec::new();
+    }
     let all_doubts: Vec<_> = sources
         .iter()
         .flat_map(|cell| cell.doubts())

@@ -77,7 +77,7 @@ impl<'r> KeyedTable<'r> {
 
     /// Whether each of these parts of a key names some row, or is a setting of the experiment.
     fn has_all(&self, parts: &[Part<'_>]) -> bool {
-        let is_known = |part: &str| self.rows.has_part(part) || self.configurations.has_word(part);
+        let is_known = |part: &str| self.configurations.has_word(part) || self.rows.has_part(part);
         parts.iter().all(|part| is_known(part.text))
     }
 

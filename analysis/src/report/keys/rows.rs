@@ -65,8 +65,11 @@ impl RowKeys {
                 if part.cell == spellings_by_part.len() {
                     spellings_by_part.push(FxHashMap::default());
                 }
-                let with_part = spellings_by_part[part.cell].entry(part.text.to_owned());
-                with_part.or_default().push(at);
+                let of_cell = &mut spellings_by_part[part.cell];
+                let with_part = of_cell.entry(part.text.to_owned()).or_default();
+                if with_part.last() != Some(&at) {
+                    with_part.push(at);
+                }
             }
         }
         RowKeys {
@@ -128,9 +131,14 @@ impl RowKeys {
                 None => return Vec::new(),
             }
         }
+        // A part that all spellings have excludes none.
+        lists.retain(|list| list.len() < self.in_ascii.len());
         lists.sort_by_key(|list| list.len());
-        let mut common = lists[0].to_vec();
-        for list in &lists[1..] {
+        let [shortest, others @ ..] = &lists[..] else {
+            return (0..self.in_ascii.len()).collect();
+        };
+        let mut common = shortest.to_vec();
+        for list in others {
             common.retain(|at| list.binary_search(at).is_ok());
         }
         common

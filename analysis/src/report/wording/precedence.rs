@@ -55,18 +55,22 @@ pub(crate) fn is_base_of_suite(context: &Context<'_>, group: &Group<'_>) -> bool
     let Some(directory) = suite_directory(context, group) else {
         return false;
     };
-    let mut suite = context
-        .select(|other| !other.is_stress() && other.runs.iter().any(|run| run.source == directory));
-    if suite.iter().any(|other| !context.has_own_section(other)) {
-        suite.retain(|other| !context.has_own_section(other));
-    }
+    let is_in_suite = |other: &Group<'_>| {
+        !other.is_stress() && other.runs.iter().any(|run| run.source == directory)
+    };
+    let is_general = |other: &Group<'_>| is_in_suite(other) && !context.has_own_section(other);
     let row = group.config();
-    suite.retain(|other| {
+    let mut suite = context.select(|other| {
         let other = other.config();
-        other.workload == row.workload
+        other.replicas == row.replicas
+            && other.workload == row.workload
             && other.system == row.system
-            && other.replicas == row.replicas
     });
+    if context.groups.iter().any(is_general) {
+        suite.retain(|other| is_general(other));
+    } else {
+        suite.retain(|other| is_in_suite(other));
+    }
     let has_changed_setting = |other: &&Group<'_>| {
         Setting::except_system_and_replicas()
             .any(|setting| setting.is_added() && setting.differs_from_default(other.config()))
