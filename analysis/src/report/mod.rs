@@ -61,7 +61,6 @@ use document::{Document, TableId};
 use outline::{Entry, Outline};
 use output::values::{Values, ValuesFile};
 use output::{earlier, files, json, markdown, values};
-use sections::compose::Plots;
 use single_experiment::{OwnReport, OwnTerminal};
 
 /// A report.
@@ -124,8 +123,7 @@ pub fn draft(arguments: &Arguments, percentiles: &[Percentile]) -> Result<Draft,
     let Outline { whole, entries, .. } = Outline::read(arguments, percentiles)?;
     let contexts: Vec<Context<'_>> = entries.par_iter().map(Entry::context).collect();
     let with_contexts = || entries.par_iter().zip(&contexts);
-    let own_reports =
-        with_contexts().map(|(entry, context)| OwnReport::new(entry, context, Plots::Drawn));
+    let own_reports = with_contexts().map(|(entry, context)| OwnReport::new(entry, context));
     let values = with_contexts().map(|(entry, context)| {
         let has_prefix = entries.len() > 1 && entry.part.is_experiment();
         let prefix = has_prefix.then(|| entry.name.macro_prefix());

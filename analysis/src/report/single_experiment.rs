@@ -37,11 +37,11 @@ pub(crate) struct OwnReport {
 }
 
 impl OwnReport {
-    pub(crate) fn new(entry: &Entry, context: &Context<'_>, plots: Plots) -> OwnReport {
+    pub(crate) fn new(entry: &Entry, context: &Context<'_>) -> OwnReport {
         let summary = Summary::new(context);
         let is_built_in_suite = has_built_in_suite(context);
         let (mut document, (configurations, findings)) = rayon::join(
-            || compose(context, &summary, plots),
+            || compose(context, &summary, Plots::Drawn),
             || {
                 (
                     Configurations::new(context),

@@ -6,7 +6,6 @@ use telegraft_formats::results::Percentile;
 use super::document::Document;
 use super::keys::Configurations;
 use super::outline::{Entry, Outline};
-use super::sections::compose::Plots;
 use super::single_experiment::OwnReport;
 use super::{Arguments, combined};
 use crate::AnalysisError;
@@ -43,7 +42,7 @@ impl Quotable {
     ) -> Result<Quotable, AnalysisError> {
         let Outline { whole, entries, .. } = Outline::read(arguments, percentiles)?;
         whole.check_readable()?;
-        let report_on = |entry: &Entry| OwnReport::new(entry, &entry.context(), Plots::Drawn);
+        let report_on = |entry: &Entry| OwnReport::new(entry, &entry.context());
         let reports: Vec<OwnReport> = entries.par_iter().map(report_on).collect();
         let combined = (reports.len() > 1).then(|| {
             let context = Context::new(&whole);
