@@ -2,6 +2,7 @@
 //! and the [`Design`] of the experiment.
 
 mod design;
+pub(crate) mod statements;
 pub(crate) mod varied;
 
 use std::sync::OnceLock;
@@ -17,7 +18,7 @@ use crate::groups::settings::Aspect;
 use crate::input::data::{Data, Source};
 use crate::input::run::P99;
 use crate::input::system::is_default;
-use crate::report::wording::description::OwnStatements;
+use statements::OwnStatements;
 use varied::{Distinctions, Varied, compared, varied};
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one

@@ -8,13 +8,14 @@ use rustc_hash::FxHashSet;
 use telegraft_formats::settings::Setting;
 
 use super::names::{Namer, NamingKey, SUBJECT, title_with_unit};
-use super::statement::{Prominence, Property, Statement};
+use super::statement::Property;
 use super::{Content, Extent, Item, Scope, sites};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::lists::{distinct, grouped_by};
 use crate::prose::listed;
 use crate::report::context::Context;
+use crate::report::context::statements::{Prominence, Statement};
 
 /// Ends a rule to which the labels of rows have exceptions.
 pub(super) const UNLESS_STATED: &str = " unless stated otherwise";

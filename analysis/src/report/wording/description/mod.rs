@@ -22,8 +22,8 @@ use std::fmt;
 use merge::Merger;
 use names::NamingKey;
 pub(crate) use names::title;
-pub(crate) use statement::{OwnStatements, notable_settings};
-use statement::{Prominence, Property};
+use statement::Property;
+pub(crate) use statement::notable_settings;
 use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
@@ -32,6 +32,7 @@ use crate::groups::key::Key;
 use crate::lists::grouped_by;
 use crate::prose::{join_non_empty, listed};
 use crate::report::context::Context;
+use crate::report::context::statements::Prominence;
 use crate::report::document::Column;
 use crate::report::document::text::one_line;
 

@@ -6,11 +6,12 @@ use std::cmp::Reverse;
 use telegraft_formats::settings::Setting;
 
 use super::merge::UNLESS_STATED;
-use super::statement::{Prominence, Property};
+use super::statement::Property;
 use super::{Content, Description, Extent, Item};
 use crate::groups::key::Key;
 use crate::lists::distinct;
 use crate::prose::listed;
+use crate::report::context::statements::Prominence;
 use crate::report::document::{ShortNote, Text};
 
 /// A longer description leaves out the loads of single workloads, if its table is handed in.

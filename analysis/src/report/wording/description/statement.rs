@@ -2,7 +2,6 @@
 
 use std::sync::OnceLock;
 
-use telegraft_formats::places::Places;
 use telegraft_formats::results::{ArrivalModel, EventKind, LogStorage};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{AS_NEEDED, FaultAction, counted};
@@ -17,6 +16,7 @@ use crate::lists::{distinct, grouped_by};
 use crate::number::all_digits;
 use crate::prose::{listed, text_if};
 use crate::report::context::Context;
+use crate::report::context::statements::{OwnStatements, Prominence, Statement};
 use crate::report::wording::phrases::share_of_sends;
 use crate::report::wording::{english, load, site, workload_keys};
 
@@ -87,67 +87,6 @@ impl Property {
         ]);
         all
     }
-}
-
-/// Which outputs have a statement. Each kind of output has the statements up to one prominence.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Prominence {
-    /// Readers would not assume it, so every output has it.
-    Notable,
-    /// A default that summaries state all the same.
-    Basic,
-    /// Only the conditions of a report and of a saved table have it.
-    Detail,
-    /// No output has it.
-    Assumed,
-}
-
-/// What a description may say about one property of one configuration.
-#[derive(Clone, Debug)]
-pub(super) struct Statement {
-    pub(super) phrase: String,
-    /// What stands for the phrase in a list of the setting's values; `None` if a value would say too
-    /// little.
-    pub(super) value: Option<String>,
-    pub(super) prominence: Prominence,
-    /// Whether the phrase may stand without names of configurations, and hold wherever nothing else
-    /// is said. A default may.
-    pub(super) can_be_rule: bool,
-    /// Whether the output says the same by itself.
-    pub(super) is_shown: bool,
-}
-
-impl Statement {
-    fn new(phrase: String, prominence: Prominence) -> Self {
-        Statement {
-            phrase,
-            value: None,
-            prominence,
-            can_be_rule: false,
-            is_shown: false,
-        }
-    }
-
-    fn notable(phrase: String) -> Self {
-        Statement::new(phrase, Prominence::Notable)
-    }
-
-    /// A detail needs no names of configurations, unless it has several values.
-    fn detail(phrase: impl Into<String>) -> Self {
-        Statement {
-            can_be_rule: true,
-            ..Statement::new(phrase.into(), Prominence::Detail)
-        }
-    }
-}
-
-/// What all descriptions of one configuration have in common, whatever their outputs show.
-#[derive(Debug)]
-pub(crate) struct OwnStatements {
-    places: Option<Places>,
-    notable: Vec<Setting>,
-    /// The results of [`Configuration::own_statement`], in the order of [`Property::all`].
-    by_property: Vec<OnceLock<Option<Statement>>>,
 }
 
 /// Returns each property that an output may have, with a statement for each group; `None` where it

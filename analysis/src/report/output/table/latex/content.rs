@@ -407,7 +407,7 @@ fn line_breaks(text: &str, mut words: &[Word], max_width: usize) -> Vec<usize> {
 /// Breaks a word that is too long after each separator, or else anywhere.
 fn pieces(word: &str, max_sixths: usize) -> Vec<&str> {
     let mut pieces = Vec::new();
-    for part in word.split_inclusive(|c| matches!(c, '-' | '/' | '_')) {
+    for part in word.split_inclusive(['-', '/', '_']) {
         if sixths(part) <= max_sixths {
             pieces.push(part);
         } else {
