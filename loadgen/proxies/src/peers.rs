@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use bytes::BytesMut;
-use telegraft_cluster::node::wire::{self, Frame, Hello, Welcome};
+use telegraft_cluster::node::wire::{self, Frame, Hello, MemberRole, MemberStatus, Welcome};
 use telegraft_cluster::raft::{Body, Entry, Message, NodeId, Payload};
 use telegraft_types::LinkCounts;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -165,6 +165,21 @@ impl End {
     }
 }
 
+/// A proxy passes a status on unread.
+fn status() -> MemberStatus {
+    MemberStatus {
+        newest_kind: 0,
+        cluster_id: "cluster".to_owned(),
+        sender: 1,
+        sender_directory: "one".to_owned(),
+        sender_role: MemberRole::Voter,
+        settled_at: 0,
+        receiver_role: MemberRole::Voter,
+        receiver_directory: None,
+        sender_addresses: Vec::new(),
+    }
+}
+
 pub(crate) fn hello() -> Hello {
     Hello {
         cluster_id: "cluster".to_owned(),
@@ -173,7 +188,7 @@ pub(crate) fn hello() -> Hello {
         directory_id: "one".to_owned(),
         url: "http://one".to_owned(),
         peer: None,
-        status: None,
+        status: status(),
     }
 }
 
@@ -181,7 +196,7 @@ pub(crate) fn welcome() -> Welcome {
     Welcome::Accepted {
         directory_id: "two".to_owned(),
         url: "http://two".to_owned(),
-        status: None,
+        status: status(),
     }
 }
 

@@ -10,11 +10,11 @@ use telegraft_cluster::log::{Durability, Log, LogOptions};
 use telegraft_cluster::raft::{Append, Entry, Payload};
 use telegraft_testbed::LocalCluster;
 use tempfile::TempDir;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
 use crate::chat::Chat;
-use crate::cluster::peers::{Hello, KIND_APPEND_ENTRIES, KIND_WELCOME, VERSION, frame};
+use crate::cluster::peers::{Hello, KIND_APPEND_ENTRIES, VERSION, frame};
 use crate::harness::{Cluster, Port, options, until};
 use crate::runs::{Running, telegraft};
 
@@ -125,21 +125,13 @@ async fn a_replica_that_receives_a_later_entry_stops_without_storing_it() {
         from: 2,
         to: 1,
         directory: "d2".to_owned(),
-        address: None,
     };
     for (frame, why) in [
         (append(2, LATER), "command version 2"),
         (append(4, b""), "entry kind 4"),
     ] {
         let node = start();
-        let mut stream = until("the node listens", async || {
-            TcpStream::connect(&peer_listen).await.ok()
-        })
-        .await;
-        stream.write_all(&hello.bytes()).await.expect("it listens");
-        let mut welcome = [0; 9];
-        stream.read_exact(&mut welcome).await.expect("it answers");
-        assert_eq!(welcome[8], KIND_WELCOME);
+        let mut stream = hello.connect(&peer_listen).await;
         stream.write_all(&frame).await.expect("it listens");
         let ended = node.ended().await.exits_with(1);
         for part in ["a later telegraft wrote this", why, "start that version"] {

@@ -1,22 +1,22 @@
 //! Tests connections to the peer port that do not come from a proper peer.
 
-use std::fs;
+use std::{assert_matches, fs};
 
-use rustix::process::Signal;
-use tempfile::TempDir;
+use bytes::BytesMut;
+use telegraft_cluster::node::wire::Welcome;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use crate::chat::{Chat, Load, metric};
-use crate::harness::{Cluster, Port, until};
-use crate::runs::{Running, path_in, telegraft};
+use crate::harness::{Cluster, until};
 
 pub(crate) const VERSION: u32 = 1;
 pub(crate) const KIND_APPEND_ENTRIES: u8 = 3;
 const KIND_TIMEOUT_NOW: u8 = 8;
 const KIND_HELLO: u8 = 11;
-pub(crate) const KIND_WELCOME: u8 = 12;
-const KIND_REFUSED: u8 = 13;
+const KIND_STATUS_HELLO: u8 = 18;
+const KIND_READ_HANGS: u8 = 23;
+const ROLE_VOTER: u8 = 2;
 
 /// Encodes a frame in the format of the peer protocol.
 pub(crate) fn frame(kind: u8, body: &[u8]) -> Vec<u8> {
@@ -26,7 +26,7 @@ pub(crate) fn frame(kind: u8, body: &[u8]) -> Vec<u8> {
     [&length.to_le_bytes(), &crc.to_le_bytes(), &content[..]].concat()
 }
 
-/// The first message of a peer: the plain hello, with which version 0.2.0 retries a closed connection.
+/// The first message of a voter to another one.
 #[derive(Clone)]
 pub(crate) struct Hello {
     pub(crate) magic: [u8; 4],
@@ -35,42 +35,62 @@ pub(crate) struct Hello {
     pub(crate) from: u64,
     pub(crate) to: u64,
     pub(crate) directory: String,
-    /// The sender's address for peers.
-    pub(crate) address: Option<String>,
 }
 
 impl Hello {
     pub(crate) fn bytes(&self) -> Vec<u8> {
-        let mut body = Vec::new();
-        let text = |body: &mut Vec<u8>, text: &str| {
+        let text = |body: &mut Vec<u8>, text: &[u8]| {
             let length = u32::try_from(text.len()).expect("a short text");
             body.extend_from_slice(&length.to_le_bytes());
-            body.extend_from_slice(text.as_bytes());
+            body.extend_from_slice(text);
         };
+        let mut status = vec![KIND_READ_HANGS];
+        text(&mut status, self.cluster.as_bytes());
+        status.extend_from_slice(&self.from.to_le_bytes());
+        text(&mut status, self.directory.as_bytes());
+        status.push(ROLE_VOTER);
+        // It knows of no committed configuration, no directory of the receiver, and no address.
+        status.extend_from_slice(&0_u64.to_le_bytes());
+        status.push(ROLE_VOTER);
+        text(&mut status, b"");
+        status.push(0);
+
+        let mut body = Vec::new();
+        text(&mut body, &status);
+        body.push(KIND_HELLO);
         body.extend_from_slice(&self.magic);
         body.extend_from_slice(&self.version.to_le_bytes());
-        text(&mut body, &self.cluster);
+        text(&mut body, self.cluster.as_bytes());
         body.extend_from_slice(&self.from.to_le_bytes());
         body.extend_from_slice(&self.to.to_le_bytes());
-        text(&mut body, &self.directory);
-        text(&mut body, "http://127.0.0.1:1");
-        if let Some(address) = &self.address {
-            text(&mut body, address);
+        text(&mut body, self.directory.as_bytes());
+        text(&mut body, b"http://127.0.0.1:1");
+        frame(KIND_STATUS_HELLO, &body)
+    }
+
+    /// Opens a connection that the receiver has accepted.
+    pub(crate) async fn connect(&self, address: &str) -> TcpStream {
+        let connect = async || TcpStream::connect(address).await.ok();
+        let mut stream = until("the replica listens", connect).await;
+        stream.write_all(&self.bytes()).await.expect("it listens");
+        let mut input = BytesMut::new();
+        loop {
+            if let Some(answer) = Welcome::decode(&mut input).expect("an answer") {
+                assert_matches!(answer, Welcome::Accepted { .. });
+                return stream;
+            }
+            assert_ne!(stream.read_buf(&mut input).await.expect("it answers"), 0);
         }
-        frame(KIND_HELLO, &body)
     }
 }
 
-/// Sends `bytes` on a new connection and closes the sending half. Returns the answer up to the end
-/// of the connection.
-async fn exchange(address: &str, bytes: &[u8]) -> Vec<u8> {
+/// Sends `bytes` on a new connection, closes the sending half, and waits for the end of the connection.
+async fn exchange(address: &str, bytes: &[u8]) {
     let mut stream = TcpStream::connect(address).await.expect("it listens");
     // The replica may close the connection before it has read everything.
     let _ = stream.write_all(bytes).await;
     let _ = stream.shutdown().await;
-    let mut answer = Vec::new();
-    let _ = stream.read_to_end(&mut answer).await;
-    answer
+    let _ = stream.read_to_end(&mut Vec::new()).await;
 }
 
 fn name(reason: &str) -> String {
@@ -102,19 +122,13 @@ async fn invalid_peers_are_dropped_and_counted_and_do_no_harm() {
         from: stopped,
         to: target.id,
         directory: identity["directory_id"].as_str().expect("an id").to_owned(),
-        address: None,
     };
     let hello = |change: fn(&mut Hello)| {
         let mut hello = valid.clone();
         change(&mut hello);
         hello.bytes()
     };
-    let accepted = exchange(&target.peer, &valid.bytes()).await;
-    assert_eq!(
-        accepted.get(8),
-        Some(&KIND_WELCOME),
-        "a valid hello is accepted"
-    );
+    drop(valid.connect(&target.peer).await);
 
     let garbage: Vec<u8> = (0..4096_u32).map(|byte| (byte * 31 % 251) as u8).collect();
     let then = |frame: &[u8]| [&valid.bytes(), frame].concat();
@@ -190,40 +204,6 @@ async fn invalid_peers_are_dropped_and_counted_and_do_no_harm() {
         .expect("it starts again");
     let sent = load.stop().await;
     chat.holds_exactly(&sent).await;
-}
-
-/// A replica without a leader admits an unlisted peer only by its status, which a plain hello lacks.
-#[tokio::test]
-async fn a_plain_hello_is_accepted_only_from_a_member() {
-    let dir = TempDir::new().expect("a directory");
-    let [own, absent] = [Port::reserve(), Port::reserve()];
-    let address = own.address();
-    let peers = format!("1={address},2={}", absent.address());
-    let mut command = telegraft(&["node", "--id", "1", "--listen", "127.0.0.1:0"]);
-    command.args(["--peer-listen", &address, "--peers", &peers]);
-    command.args(["--cluster-id", "mixed", "--bootstrap"]);
-    command.args(["--data-dir", &path_in(dir.path(), "node")]);
-    let node = Running::start(&mut command);
-    until("the node listens", async || {
-        TcpStream::connect(&address).await.ok()
-    })
-    .await;
-
-    for (from, kind) in [(2, KIND_WELCOME), (3, KIND_REFUSED)] {
-        let hello = Hello {
-            magic: *b"TGPL",
-            version: VERSION,
-            cluster: "mixed".to_owned(),
-            from,
-            to: 1,
-            directory: format!("d{from}"),
-            address: Some(absent.address()),
-        };
-        let answer = exchange(&address, &hello.bytes()).await;
-        assert_eq!(answer.get(8), Some(&kind), "replica {from}");
-    }
-    node.signal(Signal::TERM);
-    node.ended().await.exits_with(0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 use super::local::Local;
 use super::member_status::Dialler;
-use super::wire::{COMMON_KINDS, Hello, MemberRole, ReadError, Welcome, WireError, read_frame};
+use super::wire::{Hello, MemberRole, ReadError, Welcome, WireError, read_frame};
 use super::{addresses, directories, member_status};
 use crate::env::Stream;
 use crate::http::MAX_MEMBERS;
@@ -147,7 +147,7 @@ pub(super) async fn connect(
         directory_id: local.identity.directory_id.clone(),
         url: local.url.clone(),
         peer: own_address.filter(|_| says_address),
-        status: Some(member_status::status_for(local, peer)),
+        status: member_status::status_for(local, peer),
     };
     match introduce(local, address, &hello).await {
         // The connection may have ended only because the peer was starting.
@@ -176,9 +176,7 @@ async fn introduce(
     let welcome = timeout(TIMEOUT, exchange)
         .await
         .map_err(|_| ConnectError::HandshakeTimeout)??;
-    if let Some(theirs) = welcome.status()
-        && !member_status::handle_peer_status(local, theirs, Dialler::ThisReplica)
-    {
+    if !member_status::handle_peer_status(local, welcome.status(), Dialler::ThisReplica) {
         // The node is ending.
         return std::future::pending().await;
     }
@@ -192,12 +190,12 @@ async fn introduce(
             local.context.shared.set_url(hello.to, url);
             Ok(Connection {
                 stream,
-                newest_kind: status.map_or(COMMON_KINDS, |status| status.newest_kind),
+                newest_kind: status.newest_kind,
             })
         }
         Welcome::Refused {
             reason,
-            status: Some(theirs),
+            status: theirs,
         } if theirs.sender == hello.to
             && !have_same_origin(&theirs.cluster_id, &hello.cluster_id) =>
         {
@@ -227,17 +225,14 @@ pub(super) async fn welcome(
             return None;
         }
     };
-    let checked = match &hello.status {
-        Some(theirs)
-            if hello.to == local.context.id
-                && !member_status::handle_peer_status(local, theirs, Dialler::Peer) =>
-        {
-            Err(Refusal::Lost(hello.to))
-        }
-        _ => check(local, &hello),
+    let is_lost = hello.to == local.context.id
+        && !member_status::handle_peer_status(local, &hello.status, Dialler::Peer);
+    let checked = if is_lost {
+        Err(Refusal::Lost(hello.to))
+    } else {
+        check(local, &hello)
     };
-    let understands = hello.status.is_some();
-    let status = understands.then(|| member_status::status_for(local, hello.from));
+    let status = member_status::status_for(local, hello.from);
     let answer = match checked {
         Ok(()) => Welcome::Accepted {
             directory_id: local.identity.directory_id.clone(),
@@ -265,9 +260,7 @@ pub(super) async fn welcome(
         return None;
     }
     local.context.shared.set_url(hello.from, hello.url);
-    if let Some(theirs) = hello.status {
-        addresses::note(local, hello.from, theirs.sender_addresses);
-    }
+    addresses::note(local, hello.from, hello.status.sender_addresses);
     if let Some(address) = hello.peer {
         let met = Input::Met(hello.from, address);
         // If the lane is full, this replica opens no link to the unknown peer, which gets no answers and connects again.
@@ -332,10 +325,7 @@ fn check(local: &Local, hello: &Hello) -> Result<(), Refusal> {
 /// Whether an unlisted peer can be a member whose addition this replica has missed. ⚠ If not, the peer may belong to
 /// another cluster with the same id, to which an operator has added this address. Its log would overwrite this replica's.
 fn is_related(local: &Local, hello: &Hello) -> bool {
-    let Some(theirs) = &hello.status else {
-        // The peer connects again after the refusal, and then sends its status.
-        return false;
-    };
+    let theirs = &hello.status;
     let knows_this_replica = match &theirs.receiver_directory {
         Some(directory_id) => *directory_id == local.identity.directory_id,
         // A replica that is added is a learner first. So only a first member is a voter before anybody has met it.

@@ -62,8 +62,8 @@ pub(super) const KIND_DISK: u8 = 21;
 pub(super) const KIND_TIMEOUT: u8 = 22;
 pub(super) const KIND_READ_HANGS: u8 = 23;
 
-/// The newest kind of frame that all versions understand.
-pub(crate) const COMMON_KINDS: u8 = KIND_DIRECTORIES;
+/// The newest kind of message that all versions understand.
+pub(super) const COMMON_KINDS: u8 = KIND_DIRECTORIES;
 /// The newest kind of frame that this version understands.
 pub(crate) const NEWEST_KIND: u8 = KIND_READ_HANGS;
 

@@ -23,23 +23,22 @@ pub struct Hello {
     pub url: String,
     /// The sender's address for peers. It is sent only after a refusal, because the receiver may not know the sender.
     pub peer: Option<String>,
-    /// None in the plain hello, which only version 0.2.0 and earlier send.
-    pub status: Option<MemberStatus>,
+    pub status: MemberStatus,
 }
 
-/// The answer to a [`Hello`]. It has a status only if the hello had one.
+/// The answer to a [`Hello`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Welcome {
     /// The receiver accepts the connection, so the replica that opened it may send frames.
     Accepted {
         directory_id: String,
         url: String,
-        status: Option<MemberStatus>,
+        status: MemberStatus,
     },
     /// The connection will be closed.
     Refused {
         reason: String,
-        status: Option<MemberStatus>,
+        status: MemberStatus,
     },
 }
 
@@ -115,44 +114,41 @@ impl MemberStatus {
     }
 }
 
-/// Appends a frame of `kind`. If there is a status, a frame of the kind `outer` wraps the status, `kind` and the body.
+/// Appends a frame of the kind `outer`, which holds the status, the inner `kind` and the body.
 fn put_greeting(
     out: &mut Vec<u8>,
     (outer, kind): (u8, u8),
-    status: Option<&MemberStatus>,
+    status: &MemberStatus,
     body: impl FnOnce(&mut Vec<u8>),
 ) {
-    match status {
-        None => put_frame(out, kind, body),
-        Some(status) => put_frame(out, outer, |out| {
-            codec::put_bytes(out, &status.encode());
-            out.push(kind);
-            body(out);
-        }),
-    }
+    put_frame(out, outer, |out| {
+        codec::put_bytes(out, &status.encode());
+        out.push(kind);
+        body(out);
+    });
 }
 
 /// Takes what [`put_greeting`] has written: the inner kind, the status and the body.
 fn take_greeting(
     input: &mut BytesMut,
     outer: u8,
-) -> Result<Option<(u8, Option<MemberStatus>, Reader)>, WireError> {
+) -> Result<Option<(u8, MemberStatus, Reader)>, WireError> {
     let Some((kind, body)) = take_frame(input, MAX_HANDSHAKE_BYTES)? else {
         return Ok(None);
     };
-    let mut reader = Reader::new(body);
     if kind != outer {
-        return Ok(Some((kind, None, reader)));
+        return Err(WireError::Kind(kind));
     }
+    let mut reader = Reader::new(body);
     let status = MemberStatus::decode(&mut Reader::new(reader.bytes("status")?))?;
-    Ok(Some((reader.u8("kind")?, Some(status), reader)))
+    Ok(Some((reader.u8("kind")?, status, reader)))
 }
 
 impl Hello {
     /// Appends the encoded message to `out`.
     pub fn encode(&self, out: &mut Vec<u8>) {
         let kinds = (KIND_STATUS_HELLO, KIND_HELLO);
-        put_greeting(out, kinds, self.status.as_ref(), |out| {
+        put_greeting(out, kinds, &self.status, |out| {
             codec::put_u32(out, MAGIC);
             codec::put_u32(out, PROTOCOL_VERSION);
             codec::put_bytes(out, self.cluster_id.as_bytes());
@@ -200,9 +196,9 @@ impl Hello {
 
 impl Welcome {
     /// What the answering replica says about itself and the receiver.
-    pub(crate) fn status(&self) -> Option<&MemberStatus> {
+    pub(crate) fn status(&self) -> &MemberStatus {
         let (Welcome::Accepted { status, .. } | Welcome::Refused { status, .. }) = self;
-        status.as_ref()
+        status
     }
 
     /// Appends the encoded message to `out`.

@@ -12,10 +12,8 @@
 //!
 //! A cluster is upgraded one replica at a time, so two versions must understand each other.
 //!
-//! - ⚠ A kind of frame never changes. Every replica understands the kinds up to `COMMON_KINDS`.
+//! - ⚠ A kind of frame never changes. Every replica understands the handshake, and the messages up to `COMMON_KINDS`.
 //! - ⚠ A newer kind goes only to a peer that has said in its [`MemberStatus`] that it understands it.
-//! - This version sends a `MemberStatus` in every hello. Version 0.2.0 retries a closed connection with a plain hello, which has
-//!   none, and expects a plain answer. A replica that is starting can get such a hello, so it still answers it.
 
 mod framing;
 mod handshake;
@@ -25,7 +23,7 @@ mod read;
 mod tests;
 mod transfer;
 
-pub(crate) use framing::{COMMON_KINDS, NEWEST_KIND};
+pub(crate) use framing::NEWEST_KIND;
 pub use framing::{MAX_FRAME_BYTES, MAX_HANDSHAKE_BYTES, WireError, take_raw_frame};
 pub use handshake::{Hello, MemberRole, MemberStatus, Welcome};
 pub use message::Frame;

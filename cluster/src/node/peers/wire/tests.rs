@@ -124,9 +124,14 @@ fn frames_with_a_flipped_bit_are_refused() {
     }
 }
 
+/// The encoding of [`status`], with its length.
+const STATUS_BYTES: &[u8] =
+    b"\x31\0\0\0\x17\x01\0\0\0c\x01\0\0\0\0\0\0\0\x01\0\0\0d\x02\x09\0\0\0\0\0\0\0\
+    \x01\x01\0\0\0e\x02\x03\0\0\0a:1\x03\0\0\0b:2";
+
 fn status() -> MemberStatus {
     MemberStatus {
-        newest_kind: NEWEST_KIND,
+        newest_kind: 23,
         cluster_id: "c".into(),
         sender: 1,
         sender_directory: "d".into(),
@@ -138,7 +143,7 @@ fn status() -> MemberStatus {
     }
 }
 
-fn hello(peer: Option<&str>, status: Option<MemberStatus>) -> Hello {
+fn hello(peer: Option<&str>) -> Hello {
     Hello {
         cluster_id: "c".into(),
         from: 1,
@@ -146,7 +151,7 @@ fn hello(peer: Option<&str>, status: Option<MemberStatus>) -> Hello {
         directory_id: "d".into(),
         url: "u".into(),
         peer: peer.map(str::to_owned),
-        status,
+        status: status(),
     }
 }
 
@@ -158,10 +163,12 @@ fn the_common_kinds_keep_their_bytes() {
         .into_iter()
         .filter(|it| it.is_understood(COMMON_KINDS));
     common.for_each(|frame| frame.encode(&mut bytes));
-    hello(None, None).encode(&mut bytes);
-    hello(Some("p:1"), None).encode(&mut bytes);
-    for welcome in welcomes(None) {
-        welcome.encode(&mut bytes);
+    let hellos = [None, Some("p:1")].map(|peer| (18, content(|out| hello(peer).encode(out))));
+    let answers = welcomes().map(|welcome| (19, content(|out| welcome.encode(out))));
+    for (outer, greeting) in hellos.into_iter().chain(answers) {
+        let prefix = [&[outer], STATUS_BYTES].concat();
+        let inner = greeting.strip_prefix(&prefix[..]).expect("a status");
+        put_frame(&mut bytes, inner[0], |out| out.extend(&inner[1..]));
     }
     assert_eq!(
         xxhash_rust::xxh3::xxh3_64(&bytes),
@@ -179,25 +186,6 @@ fn content(encode: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
 /// Released replicas send and expect these bytes. Never change them: add a kind, and its bytes.
 #[test]
 fn the_newer_kinds_keep_their_bytes() {
-    let status = MemberStatus {
-        newest_kind: 23,
-        ..status()
-    };
-    let status_bytes: &[u8] =
-        b"\x31\0\0\0\x17\x01\0\0\0c\x01\0\0\0\0\0\0\0\x01\0\0\0d\x02\x09\0\0\0\0\0\0\0\
-        \x01\x01\0\0\0e\x02\x03\0\0\0a:1\x03\0\0\0b:2";
-    // Kinds 18 and 19 put a status before a greeting of a common kind.
-    for peer in [None, Some("p:1")] {
-        let plain = content(|out| hello(peer, None).encode(out));
-        let wrapped = content(|out| hello(peer, Some(status.clone())).encode(out));
-        assert_eq!(wrapped, [&[18], status_bytes, &plain].concat());
-    }
-    for (plain, wrapped) in welcomes(None).iter().zip(welcomes(Some(status))) {
-        let plain = content(|out| plain.encode(out));
-        let wrapped = content(|out| wrapped.encode(out));
-        assert_eq!(wrapped, [&[19], status_bytes, &plain].concat());
-    }
-
     let newer = frames()
         .into_iter()
         .filter(|frame| !frame.is_understood(COMMON_KINDS));
@@ -229,31 +217,27 @@ fn a_frame_is_understood_from_its_own_kind_on() {
 
 #[test]
 fn a_status_may_have_fields_of_a_later_version() {
-    let mut bytes = Vec::new();
-    hello(None, Some(status())).encode(&mut bytes);
-    let mut body = crate::codec::Reader::new(Bytes::from(bytes).split_off(FRAME_HEADER_BYTES + 1));
-    let longer = [&body.bytes("status").unwrap()[..], b"later"].concat();
-    let mut plain = Vec::new();
-    hello(None, None).encode(&mut plain);
+    let greeting = content(|out| hello(None).encode(out));
+    let longer = [&STATUS_BYTES[size_of::<u32>()..], b"later"].concat();
     let mut later = Vec::new();
     put_frame(&mut later, KIND_STATUS_HELLO, |out| {
         crate::codec::put_bytes(out, &longer);
-        out.extend_from_slice(&plain[FRAME_HEADER_BYTES..]);
+        out.extend_from_slice(&greeting[1 + STATUS_BYTES.len()..]);
     });
     let decoded = Hello::decode(&mut BytesMut::from(&later[..]));
-    assert_eq!(decoded, Ok(Some(hello(None, Some(status())))));
+    assert_eq!(decoded, Ok(Some(hello(None))));
 }
 
-fn welcomes(status: Option<MemberStatus>) -> [Welcome; 2] {
+fn welcomes() -> [Welcome; 2] {
     [
         Welcome::Accepted {
             directory_id: "d".into(),
             url: "u".into(),
-            status: status.clone(),
+            status: status(),
         },
         Welcome::Refused {
             reason: "another cluster".into(),
-            status,
+            status: status(),
         },
     ]
 }
@@ -261,11 +245,7 @@ fn welcomes(status: Option<MemberStatus>) -> [Welcome; 2] {
 #[test]
 fn handshakes_are_decoded_and_checked() {
     let mut bytes = Vec::new();
-    for hello in [
-        hello(Some("p:1"), Some(status())),
-        hello(Some("p:1"), None),
-        hello(None, None),
-    ] {
+    for hello in [hello(Some("p:1")), hello(None)] {
         bytes.clear();
         hello.encode(&mut bytes);
         assert_eq!(
@@ -275,7 +255,7 @@ fn handshakes_are_decoded_and_checked() {
     }
     for (offset, expected) in [(9, WireError::Magic), (13, WireError::Version(254))] {
         let mut other = bytes.clone();
-        other[offset] = !other[offset];
+        other[offset + 1 + STATUS_BYTES.len()] ^= 0xff;
         let crc = crc32c::crc32c(&other[8..]);
         other[4..8].copy_from_slice(&crc.to_le_bytes());
         assert_eq!(
@@ -285,7 +265,7 @@ fn handshakes_are_decoded_and_checked() {
     }
     let mut http = BytesMut::from(&b"GET / HTTP/1.1\r\n\r\n"[..]);
     assert_matches!(Hello::decode(&mut http), Err(WireError::TooLong(_)));
-    for welcome in [None, Some(status())].into_iter().flat_map(welcomes) {
+    for welcome in welcomes() {
         let mut bytes = Vec::new();
         welcome.encode(&mut bytes);
         assert_eq!(
