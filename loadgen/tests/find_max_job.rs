@@ -19,6 +19,7 @@ use telegraft_formats::systems::System;
 use telegraft_loadgen::jobs::JobError;
 use telegraft_loadgen::jobs::find_max::Limit;
 use telegraft_loadgen::jobs::find_max::job::{Job, SearchResult, run};
+use telegraft_test_support::PauseWatch;
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -217,16 +218,21 @@ async fn search_known_capacity() -> SearchResult {
 #[ignore = "needs idle CPUs: CI runs it"]
 async fn when_idle_three_searches_find_a_known_capacity() {
     // The searches run concurrently, each with its own server: a probe takes time, but little CPU.
+    let pauses = PauseWatch::start();
     let outcomes = tokio::join!(
         search_known_capacity(),
         search_known_capacity(),
         search_known_capacity()
     );
+    // The server cannot catch up on a longer pause. Near its capacity, the operations then wait for
+    // connections without any overload.
+    let has_paused = pauses.longest() > CATCH_UP;
     for outcome in <[SearchResult; 3]>::from(outcomes) {
         let text = outcome.text();
         let found = outcome.found.unwrap();
         assert!((190.0..=210.0).contains(&found.max_rate), "{text}");
-        assert_eq!(found.limited_by, Limit::Slo, "{text}");
+        let is_due_to_pause = has_paused && found.limited_by == Limit::Connections;
+        assert!(found.limited_by == Limit::Slo || is_due_to_pause, "{text}");
         assert!(outcome.probes.iter().any(|probe| !probe.meets), "{text}");
         assert!(text.contains("ops/s meet the SLO"), "{text}");
         assert!(!outcome.interrupted && !outcome.violated);

@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use telegraft_formats::results::{IntervalRow, LatencyUs, ResultDir, RunRow};
@@ -58,7 +58,7 @@ impl Ended {
     }
 }
 
-/// A running command. Dropping it kills the process.
+/// A running command. Dropping it kills the process, and prints its output for a failed test.
 pub(crate) struct Running {
     child: Child,
     streams: [Option<JoinHandle<String>>; 2],
@@ -114,6 +114,16 @@ impl Drop for Running {
         if matches!(self.child.try_wait(), Ok(None)) {
             let _ = self.child.kill();
             let _ = self.child.wait();
+        }
+        // A child of the command may keep the pipes open.
+        let deadline = Instant::now() + Duration::from_secs(1);
+        for stream in self.streams.iter_mut().filter_map(Option::take) {
+            while thread::panicking() && !stream.is_finished() && Instant::now() < deadline {
+                thread::yield_now();
+            }
+            if stream.is_finished() {
+                println!("{}", stream.join().unwrap_or_default());
+            }
         }
     }
 }

@@ -1,7 +1,9 @@
 //! Known answers for the tables of faults and phases on real replicas. The truth comes from the
 //! clients' samples, the events and the polled positions, and not from `faults.csv`.
 
+use std::fs;
 use std::ops::Range;
+use std::path::Path;
 
 use serde_json::Value;
 use telegraft_formats::results::{EventRow, PositionRow, ReplicaRole};
@@ -20,6 +22,9 @@ const IN_FLIGHT_MS: f64 = 100.0;
 
 /// An event is noted a little before or after its fault takes effect.
 const TOLERANCE_MS: f64 = 35.0;
+
+/// A pause of the machine may delay an open loop in any run.
+const TRIES: usize = 3;
 
 /// What a fault must do to the writes.
 #[derive(Clone, Copy, PartialEq)]
@@ -212,6 +217,19 @@ fn check_phases(case: &Case, results: &Results, cuts: &[EventRow], rows: &[Value
     }
 }
 
+/// Returns a run that the tables include. They leave out one that has missed its schedule by far.
+async fn measure(dir: &Path, bench: &str) -> Results {
+    for _ in 0..TRIES {
+        let ended = run_in(dir, bench).await.exits_by_schedule();
+        let results = Results::open(dir.join("results"));
+        if ended.code == Some(0) || results.only().has_short_schedule_lag() {
+            return results;
+        }
+        fs::remove_dir_all(results.dir.path()).expect("it exists");
+    }
+    panic!("{TRIES} runs have missed their schedule by far");
+}
+
 async fn check(case: Case) {
     if !has_python() {
         return;
@@ -232,8 +250,7 @@ async fn check(case: Case) {
     for (fault, _) in case.faults {
         bench += &format!(" --fault {fault}");
     }
-    run_in(dir, &bench).await.exits_with(0);
-    let results = project.results();
+    let results = measure(dir, &bench).await;
     let events = results
         .dir
         .read_rows::<EventRow>()

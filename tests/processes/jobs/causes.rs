@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use telegraft_formats::results::{Measurement, ResultDir, RunLine};
+use telegraft_test_support::PauseWatch;
 use tempfile::TempDir;
 
 use crate::harness::{slot, until};
@@ -54,7 +55,9 @@ async fn an_open_loop_takes_the_connections_that_it_needs_unless_their_number_is
     let dir = TempDir::new().expect("a directory");
     let [needed, fixed] = ["needed", "fixed"].map(|name| path_in(dir.path(), name));
     let options = format!("bench {FAR} --rate 500 --duration 1s");
+    let pauses = PauseWatch::start();
     let ended = start(&options, &needed).ended().await.exits_by_schedule();
+    let pause = pauses.longest();
     let line = last_line(&needed);
     // 500 operations a second for 200 ms each are 100 at a time.
     assert!(
@@ -66,8 +69,14 @@ async fn an_open_loop_takes_the_connections_that_it_needs_unless_their_number_is
         known(line.response_p50_us) < known(line.service_p50_us) * 3 / 2,
         "{line:?}"
     );
-    for absent in ["generator's connection", "connection pool waits"] {
-        assert!(!unwrapped(&ended).contains(absent), "{ended:?}");
+    assert!(
+        !unwrapped(&ended).contains("generator's connection"),
+        "{ended:?}"
+    );
+    // After a pause of the machine, many operations are due at once, and wait about as long again.
+    if unwrapped(&ended).contains("connection pool waits") {
+        let wait = Duration::from_micros(line.queue_p99_us.expect("the loop is open"));
+        assert!(wait <= 2 * pause, "a pause of {pause:?}: {ended:?}");
     }
 
     let ended = start(&format!("{options} --clients 40"), &fixed)

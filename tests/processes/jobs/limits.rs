@@ -152,7 +152,10 @@ async fn when_idle_a_generator_with_too_few_processors_is_named() {
     let sends = file(dir.path(), "sends.toml", SENDS);
     let mut found = Vec::new();
     let mut disturbed = 0;
-    while found.len() < TRIES + disturbed && disturbed < MAX_DISTURBED_TRIES {
+    while found.len() < TRIES + disturbed {
+        if disturbed == MAX_DISTURBED_TRIES {
+            return skip("the CPU steal is too high to saturate the generator");
+        }
         let out = path_in(dir.path(), "out");
         let load = ["load", &sends, "--system", "null", "--target", target];
         let length = ["--clients", "32", "--warmup", "300ms", "--duration", "1s"];

@@ -16,12 +16,12 @@ operations.send = {}
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: CI runs it"]
 async fn another_writer_is_not_blamed_on_the_replicas_and_no_audit_measures_beside_it() {
-    // With this delay, the followers never have the whole log.
+    // The followers apply the whole log only if the other writer pauses for half of this time.
     let cluster = Cluster::start_with(3, |options| {
-        options.conditions.network.round_trip = Duration::from_millis(100);
+        options.conditions.network.round_trip = Duration::from_millis(400);
     })
     .await;
-    let other = Load::start(&Chat::new(cluster.urls()).await, 16).await;
+    let other = Load::start(&Chat::new(cluster.urls()).await, 4).await;
     let target = cluster.urls().join(",");
     let workload = file(cluster.dir.path(), "sends.toml", WORKLOAD);
     let load = [
