@@ -119,10 +119,12 @@ impl Drop for Running {
         let deadline = Instant::now() + Duration::from_secs(1);
         for stream in self.streams.iter_mut().filter_map(Option::take) {
             while thread::panicking() && !stream.is_finished() && Instant::now() < deadline {
-                thread::yield_now();
+                thread::sleep(Duration::from_millis(10));
             }
             if stream.is_finished() {
                 println!("{}", stream.join().unwrap_or_default());
+            } else {
+                println!("no output is shown, because the pipe is still open");
             }
         }
     }

@@ -4,9 +4,11 @@
 use std::fs;
 use std::ops::Range;
 use std::path::Path;
+use std::time::Duration;
 
 use serde_json::Value;
 use telegraft_formats::results::{EventRow, PositionRow, ReplicaRole};
+use telegraft_test_support::PauseWatch;
 
 use crate::faults::fault_metrics::json;
 use crate::harness::slot;
@@ -24,7 +26,7 @@ const IN_FLIGHT_MS: f64 = 100.0;
 const TOLERANCE_MS: f64 = 35.0;
 
 /// A pause of the machine may delay an open loop in any run.
-const TRIES: usize = 3;
+const TRIES: usize = 5;
 
 /// What a fault must do to the writes.
 #[derive(Clone, Copy, PartialEq)]
@@ -217,17 +219,23 @@ fn check_phases(case: &Case, results: &Results, cuts: &[EventRow], rows: &[Value
     }
 }
 
-/// Returns a run that the tables include. They leave out one that has missed its schedule by far.
+/// Returns a run that has kept its schedule, or that a pause of the machine has delayed a little.
+/// The tables leave out a run that is very late.
 async fn measure(dir: &Path, bench: &str) -> Results {
     for _ in 0..TRIES {
+        let pauses = PauseWatch::start();
         let ended = run_in(dir, bench).await.exits_by_schedule();
+        let pause = pauses.longest();
         let results = Results::open(dir.join("results"));
-        if ended.code == Some(0) || results.only().has_short_schedule_lag() {
+        let run = results.only();
+        let lag = Duration::from_micros(run.schedule_lag_p99_us.unwrap_or(0));
+        if ended.code == Some(0) || run.has_short_schedule_lag() && lag <= 2 * pause {
             return results;
         }
+        println!("a lag of {lag:?}, and a pause of {pause:?}");
         fs::remove_dir_all(results.dir.path()).expect("it exists");
     }
-    panic!("{TRIES} runs have missed their schedule by far");
+    panic!("{TRIES} runs have missed their schedule");
 }
 
 async fn check(case: Case) {

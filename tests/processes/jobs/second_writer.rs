@@ -18,7 +18,7 @@ operations.send = {}
 async fn another_writer_is_not_blamed_on_the_replicas_and_no_audit_measures_beside_it() {
     // The followers apply the whole log only if the other writer pauses for half of this time.
     let cluster = Cluster::start_with(3, |options| {
-        options.conditions.network.round_trip = Duration::from_millis(400);
+        options.conditions.network.round_trip = Duration::from_millis(300);
     })
     .await;
     let other = Load::start(&Chat::new(cluster.urls()).await, 4).await;

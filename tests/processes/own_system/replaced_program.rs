@@ -57,7 +57,7 @@ async fn a_suite_measures_only_one_build_of_a_users_program() {
     // An imported module changes in the middle of the first run, without any timing in the test.
     let edit = (
         "            return self.apply(room_id, author, body)\n",
-        "            if '-t1' in str(self.log.name) and not os.path.exists('edited'):\n                \
+        "            if 'send-only-t1' in str(self.log.name) and not os.path.exists('edited'):\n                \
          open('edited', 'w').close()\n                \
          print('# another build', file=open('raft.py', 'a'), flush=True)\n            \
          return self.apply(room_id, author, body)\n",
@@ -253,8 +253,8 @@ async fn a_rebuild_stops_the_mit_lab() {
 /// one at each send, one only under load, and one that it holds open and writes in the third trial.
 fn program_with_logs() -> Option<Project> {
     let logging = r#"            with open("requests.log", "a") as log: log.write("send\n")
-            if "-t" in Path(sys.argv[2]).parent.name: Path("state/snapshot").write_text(str(time.time()))
-            if "-t3" in sys.argv[2]: print("error", file=errors, flush=True)
+            if "send-only-t" in Path(sys.argv[2]).parent.name: Path("state/snapshot").write_text(str(time.time()))
+            if "send-only-t3" in sys.argv[2]: print("error", file=errors, flush=True)
 "#;
     let opening = "import threading, time\nerrors = open('errors.log', 'a')\n";
     let project = Project::single(&[
@@ -384,7 +384,7 @@ async fn an_edit_interrupts_a_stress_run() {
 
 #[tokio::test]
 async fn a_run_that_may_have_restarted_another_build_is_discarded() {
-    let Some(project) = program_with_edit_in("-t2") else {
+    let Some(project) = program_with_edit_in("send-only-t2") else {
         return;
     };
     let _slot = slot().await;

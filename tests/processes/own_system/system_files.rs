@@ -114,7 +114,7 @@ async fn the_example_survives_kills_and_restarts() {
 async fn a_fault_waits_for_a_leader_beyond_the_end_of_the_measurement() {
     // Until 2 s after the last send of the run, the replica does not lead, and keeps a CPU busy.
     let stall = r#"import threading, time
-def is_stalled(): return "-t1" in sys.argv[2] and chat.index and time.time() < os.path.getmtime(chat.log.name) + 2
+def is_stalled(): return "write-heavy-t1" in sys.argv[2] and chat.index and time.time() < os.path.getmtime(chat.log.name) + 2
 def spin():
     while True:
         if not is_stalled(): time.sleep(0.01)
