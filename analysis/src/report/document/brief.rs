@@ -1,4 +1,4 @@
-//! Shortens a table for the report. `tables/`, JSON and write-ups keep the full table.
+//! Shortens a table for the report. CSV, JSON and write-ups keep the full table.
 
 use super::table::{Cell, ColumnKind, Table};
 use crate::input::op::ALL;
@@ -17,13 +17,13 @@ impl Table {
         })
     }
 
-    /// Returns the table with a dash for each interval of a throughput that the offered rate fixes.
+    /// Returns the table with a dash for each CI of a throughput that the offered rate fixes.
     pub(crate) fn without_fixed_rate_intervals(&self) -> Table {
         let mut table = self.clone();
         for at in std::mem::take(&mut table.fixed_rate_rows) {
             let cells = self.columns.iter().zip(&mut table.rows[at]);
             for (column, cell) in cells {
-                if column.key.contains("per_s") && column.kind == ColumnKind::Interval {
+                if column.key.contains("per_s") && column.is_confidence_interval {
                     *cell = Cell::Unknown;
                 }
             }

@@ -97,7 +97,7 @@ impl Flag {
             }
             Flag::BeyondTimeout => 't',
             Flag::LowerBound => 'l',
-            Flag::FewSamples => 's',
+            Flag::FewSamples => '#',
             Flag::InvalidRuns => 'x',
             Flag::InvalidReferenceRuns => 'y',
             Flag::RunsWithErrors => 'e',
@@ -131,7 +131,7 @@ fn distortion_symbol(distortion: Distortion) -> char {
         Distortion::LostQuorum => '¶',
         Distortion::OverloadedTrials => 'o',
         Distortion::NotAudited => 'a',
-        Distortion::FewProbeSamples => 's',
+        Distortion::FewProbeSamples => '#',
         Distortion::Errors(_) => 'e',
         Distortion::LeftOutRuns => 'x',
         Distortion::AllRunsFailed => 'n',
@@ -196,7 +196,7 @@ impl Cell {
 
 /// Orders the symbols as printers do.
 pub(super) fn symbol_rank(symbol: char) -> (usize, char) {
-    ("†‡§¶".find(symbol).unwrap_or(usize::MAX), symbol)
+    ("†‡§¶#".find(symbol).unwrap_or(usize::MAX), symbol)
 }
 
 impl Table {

@@ -366,10 +366,11 @@ fn subtitle_notes(subtitle: &str, set_up: &SetUp) -> Vec<Text> {
 }
 
 fn ratio_note(selection: &Selection<'_>, reference: &str, shown: &[&Dimension]) -> Text {
-    let baseline = format!("Ratios are relative to {reference}.");
+    let baseline = format!("Ratios are relative to {reference}");
     let note = Text::plain(format!(
-        "{baseline} A ratio that is estimated from trials can differ from the quotient of its cells."
+        "{baseline}. A ratio that is estimated from trials can differ from the quotient of its cells."
     ));
+    let baseline = format!("{baseline}, and can differ from the cells' quotient.");
     let facts = selection.shown(&selection.rows, &[], shown).rows;
     let directories = distinct(facts.iter().map(|row| row.id.0));
     let unpaired = (directories.len() > 1).then(|| UNPAIRED.to_owned());

@@ -153,7 +153,7 @@ impl Note {
     pub(super) fn below_table(&self) -> Option<&str> {
         match self.kind {
             // Such a table has a caveat of its own on machines, and on ratios across directories.
-            NoteKind::OtherMachine | NoteKind::CatchUpResolution => None,
+            NoteKind::OtherMachine => None,
             NoteKind::OtherDirectory => self.short.as_deref(),
             NoteKind::ClientTimeout => Some("outages may include the clients' timeout"),
             NoteKind::MixedProbes => Some("some rows pool probes that met and missed the SLO"),

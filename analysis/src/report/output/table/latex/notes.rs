@@ -104,6 +104,7 @@ pub(super) fn superscript(symbols: &[char]) -> String {
         '‡' => "\\ddagger".to_owned(),
         '§' => "\\mathsection".to_owned(),
         '¶' => "\\mathparagraph".to_owned(),
+        '#' => "\\#".to_owned(),
         letter => format!("\\mathrm{{{letter}}}"),
     };
     let commands: String = symbols.iter().map(command).collect();
