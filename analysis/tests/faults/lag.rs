@@ -4,6 +4,7 @@
 //! `speed` entries per millisecond. So both metrics have a formula that needs no samples.
 
 use std::fs;
+use std::path::Path;
 
 use serde_json::Value;
 use telegraft_formats::results::{ClusterRow, ResultDir};
@@ -338,6 +339,19 @@ fn only_a_table_with_a_catch_up_time_gives_its_resolution() {
     let note = format!("Catch-up times have a resolution of {POLL_MS} ms.");
     assert!(table_text(&dir, "catch-up").contains(&note));
     assert!(!table_text(&dir, "throughput").contains(&note));
+}
+
+#[test]
+fn a_paper_gives_the_resolution_only_where_it_shows_a_catch_up_time() {
+    let dir = PAUSE.results();
+    let tables = crate::paper::paper(dir.path())("subsections");
+    let note = format!("Marks}}{{Catch-up times have a resolution of {POLL_MS}~ms.");
+    assert!(tables.contains(&note), "{tables}");
+    // The exam's killed leader does not return.
+    let exam = Path::new(env!("CARGO_MANIFEST_DIR")).join("../results/exam");
+    let tables = crate::paper::paper(&exam)("latency-table");
+    assert!(tables.contains("tab:failover"), "{tables}");
+    assert!(!tables.to_lowercase().contains("catch-up"), "{tables}");
 }
 
 #[test]

@@ -49,6 +49,13 @@ impl Table {
         }))
     }
 
+    /// Returns the cells that a paper prints, with only the notes on these. `None` if no row remains.
+    pub(crate) fn as_printed(&self) -> Option<Table> {
+        let mut table = self.without_fixed_rate_intervals().without_blanks()?;
+        table.fix_value_notes(|_| true);
+        Some(table)
+    }
+
     /// Whether readers see nothing of the table.
     pub(crate) fn is_blank(&self) -> bool {
         !self.rows.iter().any(|row| self.is_shown(row))

@@ -251,9 +251,11 @@ pub(super) fn is_timeline(figure: &Figure) -> bool {
 }
 
 /// Returns the paragraph that defines a table's columns, and its float.
-pub(super) fn table_float(mut table: Table) -> String {
+pub(super) fn table_float(table: Table) -> String {
     let definitions = definitions_paragraph(&table);
-    table.fix_value_notes(|_| true);
+    let Some(mut table) = table.as_printed() else {
+        return definitions;
+    };
     table.notes = table.notes.iter().map(Text::typeset).collect();
     definitions + &table.latex_on_wide_page()
 }

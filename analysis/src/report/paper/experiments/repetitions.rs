@@ -32,7 +32,9 @@ impl Stated {
     }
 
     pub(super) fn shorten_table(&self, table: &mut Table) {
-        table.fix_value_notes(|_| true);
+        if let Some(printed) = table.as_printed() {
+            *table = printed;
+        }
         let set_up = self.beyond(&table.set_up.content());
         // A set-up that keeps its exceptions stays whole, and so keeps its short form.
         if rules_and_exceptions(&set_up).1.is_empty() {

@@ -71,14 +71,10 @@ impl Table {
         writer.file(&writer.floats(LINE_WIDTH))
     }
 
-    /// Like [`Table::latex`], for the paper: with only the rows and columns that have a value. A thesis
-    /// may input it too, so a table that would use a wide page has a second shape for a narrow one.
+    /// Like [`Table::latex`], for the paper. A thesis may input it too, so a table that would use a wide
+    /// page has a second shape for a narrow one.
     pub(crate) fn latex_on_wide_page(&self) -> String {
-        let Some(mut table) = self.without_fixed_rate_intervals().without_blanks() else {
-            return String::new();
-        };
-        table.fix_value_notes(|_| true);
-        let writer = Writer::new(&table);
+        let writer = Writer::new(self);
         let [narrow, wide] = [LINE_WIDTH, WIDE_LINE_WIDTH].map(|width| writer.floats(width));
         if narrow == wide {
             return writer.file(&wide);
