@@ -106,7 +106,13 @@ fn number(cell: &Value) -> f64 {
     number.unwrap_or_else(|| panic!("{cell} is no number"))
 }
 
-fn check_faults(case: &Case, results: &Results, cuts: &[EventRow], rows: &[Value]) {
+fn check_faults(
+    case: &Case,
+    results: &Results,
+    cuts: &[EventRow],
+    rows: &[Value],
+    pause: Duration,
+) {
     let gaps = gaps(&samples(results));
     let starts: Vec<&EventRow> = cuts.iter().filter(|cut| !cut.detail.is_empty()).collect();
     let mut leaders: Vec<PositionRow> = Vec::new();
@@ -125,14 +131,24 @@ fn check_faults(case: &Case, results: &Results, cuts: &[EventRow], rows: &[Value
         let longest = own_gaps.map(|gap| gap.end - gap.start.max(from));
         let truth = longest.fold(0.0, f64::max);
         let gap_ms = number(&row["gap_ms"]);
+        // The samples do not show a pause before the first success.
+        let unseen = if from < gaps[0].end {
+            pause
+        } else {
+            Duration::ZERO
+        };
+        let most = truth + unseen.as_secs_f64() * 1e3;
         assert!(
-            (gap_ms - truth).abs() < TOLERANCE_MS,
+            truth - TOLERANCE_MS < gap_ms && gap_ms < most + TOLERANCE_MS,
             "not {truth} ms: {row}"
         );
-        if effect == Effect::Harmless {
-            assert_eq!(number(&row["outage_ms"]), 0.0, "{row}");
-        } else {
+        if effect != Effect::Harmless {
             assert_eq!(row["outage_ms"], row["gap_ms"], "{row}");
+        } else if number(&row["outage_ms"]) != 0.0 {
+            // A pause of the machine after the fault stops the writes too.
+            assert_eq!(row["outage_ms"], row["gap_ms"], "{row}");
+            let gap = Duration::from_secs_f64(gap_ms / 1e3);
+            assert!(gap <= 2 * pause, "a pause of {pause:?}: {row}");
         }
         assert_eq!(
             row["gap_ms"].is_string(),
@@ -220,8 +236,8 @@ fn check_phases(case: &Case, results: &Results, cuts: &[EventRow], rows: &[Value
 }
 
 /// Returns a run that has kept its schedule, or that a pause of the machine has delayed a little.
-/// The tables leave out a run that is very late.
-async fn measure(dir: &Path, bench: &str) -> Results {
+/// The tables leave out a run that is very late. Also returns the longest pause.
+async fn measure(dir: &Path, bench: &str) -> (Results, Duration) {
     for _ in 0..TRIES {
         let pauses = PauseWatch::start();
         let ended = run_in(dir, bench).await.exits_by_schedule();
@@ -230,7 +246,7 @@ async fn measure(dir: &Path, bench: &str) -> Results {
         let run = results.only();
         let lag = Duration::from_micros(run.schedule_lag_p99_us.unwrap_or(0));
         if ended.code == Some(0) || run.has_short_schedule_lag() && lag <= 2 * pause {
-            return results;
+            return (results, pause);
         }
         println!("a lag of {lag:?}, and a pause of {pause:?}");
         fs::remove_dir_all(results.dir.path()).expect("it exists");
@@ -258,7 +274,7 @@ async fn check(case: Case) {
     for (fault, _) in case.faults {
         bench += &format!(" --fault {fault}");
     }
-    let results = measure(dir, &bench).await;
+    let (results, pause) = measure(dir, &bench).await;
     let events = results
         .dir
         .read_rows::<EventRow>()
@@ -271,7 +287,7 @@ async fn check(case: Case) {
     });
     let report = json(dir, "report results --json").await;
     let rows = |table: &str| report["tables"][table]["rows"].as_array().expect("rows");
-    check_faults(&case, &results, &cuts, rows("faults"));
+    check_faults(&case, &results, &cuts, rows("faults"), pause);
     check_phases(&case, &results, &cuts, rows("phases"));
 }
 
