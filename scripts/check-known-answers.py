@@ -9,6 +9,8 @@ import json
 import subprocess
 import sys
 import tempfile
+import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,6 +19,9 @@ SERVER = [sys.executable, str(Path(__file__).resolve().with_name("known-server.p
 TOLERANCE = 0.05
 # A busy machine may delay the server, which is then not what it claims to be. A wrong rule fails every time.
 TRIES = 3
+# Further tries follow while the machine pauses for this long, because a server near its capacity needs seconds to catch up.
+PAUSE_S = 0.03
+MAX_TRIES = 12
 # So many cases run at a time. They mostly wait.
 TOGETHER = 4
 
@@ -84,6 +89,20 @@ CASES = [
 ]
 
 
+class PauseWatch(threading.Thread):
+    """Counts the times that a sleeping thread wakes up late."""
+
+    count = 0
+
+    def run(self) -> None:
+        previous = time.monotonic()
+        while True:
+            time.sleep(PAUSE_S / 10)
+            now = time.monotonic()
+            self.count += now - previous > PAUSE_S
+            previous = now
+
+
 def measure(telegraft: str, case: Case, directory: Path) -> tuple[float, float | None, list[str]]:
     """Returns the rate, the median in milliseconds, and the warnings."""
     population = "population = { users = 2, rooms = 1, rooms_per_user = 1 }"
@@ -118,9 +137,10 @@ def measure(telegraft: str, case: Case, directory: Path) -> tuple[float, float |
     return (row["ops_per_s"] or {"value": 0})["value"], median, answer["summary"]["warnings"]
 
 
-def check(telegraft: str, case: Case) -> tuple[bool, str]:
+def check(telegraft: str, case: Case, pauses: PauseWatch) -> tuple[bool, str]:
     """Returns whether Telegraft gives the known answer, and the row of the table."""
-    for tries in range(1, TRIES + 1):
+    for tries in range(1, MAX_TRIES + 1):
+        earlier_pauses = pauses.count
         with tempfile.TemporaryDirectory() as directory:
             rate, median, warnings = measure(telegraft, case, Path(directory))
         overloads = [text for text in warnings if "overloaded" in text]
@@ -130,7 +150,7 @@ def check(telegraft: str, case: Case) -> tuple[bool, str]:
             and [case.overload is not None and case.overload in text for text in overloads]
             == [True] * bool(case.overload)
         )
-        if is_right:
+        if is_right or (tries >= TRIES and pauses.count == earlier_pauses):
             break
     medians = f"{case.median_ms:g} | {median or 0:.0f}" if case.median_ms else " | "
     row = f"| {case.name} | {case.command} | {case.rate:g} | {rate:.1f} | {medians} | {'named' * bool(overloads)} | {tries} |"
@@ -147,8 +167,10 @@ def main() -> int:
         parser.error(f"no case has {options.only!r} in its name")
     print("| case | command | true rate | measured | true median, ms | measured | overload | tries |")
     wrong = 0
+    pauses = PauseWatch(daemon=True)
+    pauses.start()
     with ThreadPoolExecutor(TOGETHER) as threads:
-        for is_right, row in threads.map(lambda case: check(str(options.telegraft.resolve()), case), cases):
+        for is_right, row in threads.map(lambda case: check(str(options.telegraft.resolve()), case, pauses), cases):
             print(row, flush=True)
             wrong += not is_right
     print(f"{len(cases) - wrong} passed, {wrong} failed")

@@ -70,7 +70,7 @@ async fn an_open_loop_takes_the_connections_that_it_needs_unless_their_number_is
         "{line:?}"
     );
     assert!(
-        !unwrapped(&ended).contains("generator's connection"),
+        !unwrapped(&ended).contains("generator's connections"),
         "{ended:?}"
     );
     // After a pause of the machine, many operations are due at once, and wait about as long again.

@@ -507,7 +507,9 @@ async fn bursts_that_reached_their_precision_can_be_resumed() {
     let export = file(dir.path(), "export.csv", text);
     let out = path_in(dir.path(), "out");
     let replay = ["bench", "--replay", &export, "--speed", "5", "--out", &out];
-    let output = run(&[&replay[..], &ONE_RUN, &["--precision", "99%"]].concat()).await;
+    // Without the RTT, a busy machine would vary the latency too much for any precision.
+    let precision = ["--precision", "99%", "--client-rtt", "50ms"];
+    let output = run(&[&replay[..], &ONE_RUN, &precision].concat()).await;
     output.exits_by_schedule();
     let runs = Results::open(&out).text("runs.csv");
     forget_spreading(&out);
