@@ -4,8 +4,9 @@ use std::fs;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::thread::{self, JoinHandle};
-use std::time::{Duration, Instant};
+use std::sync::mpsc::{self, Receiver};
+use std::thread;
+use std::time::Duration;
 
 use rustix::process::Signal;
 use telegraft_formats::results::{IntervalRow, LatencyUs, ResultDir, RunRow};
@@ -61,7 +62,7 @@ impl Ended {
 /// A running command. Dropping it kills the process, and prints its output for a failed test.
 pub(crate) struct Running {
     child: Child,
-    streams: [Option<JoinHandle<String>>; 2],
+    streams: [Option<Receiver<String>>; 2],
 }
 
 impl Running {
@@ -99,7 +100,7 @@ impl Running {
         let status: ExitStatus = ended.await;
         let mut texts = self.streams.iter_mut().map(|stream| {
             let stream = stream.take().expect("each stream is read once");
-            stream.join().expect("reading does not fail")
+            stream.recv().expect("reading does not fail")
         });
         Ended {
             code: status.code(),
@@ -115,27 +116,27 @@ impl Drop for Running {
             let _ = self.child.kill();
             let _ = self.child.wait();
         }
-        // A child of the command may keep the pipes open.
-        let deadline = Instant::now() + Duration::from_secs(1);
-        for stream in self.streams.iter_mut().filter_map(Option::take) {
-            while thread::panicking() && !stream.is_finished() && Instant::now() < deadline {
-                thread::sleep(Duration::from_millis(10));
-            }
-            if stream.is_finished() {
-                println!("{}", stream.join().unwrap_or_default());
-            } else {
-                println!("no output is shown, because the pipe is still open");
+        if thread::panicking() {
+            for stream in self.streams.iter().flatten() {
+                // A child of the command may keep the pipe open.
+                match stream.recv_timeout(Duration::from_secs(1)) {
+                    Ok(text) => println!("{text}"),
+                    Err(error) => println!("cannot show the command's output: {error}"),
+                }
             }
         }
     }
 }
 
-fn read(mut stream: impl Read + Send + 'static) -> JoinHandle<String> {
+fn read(mut stream: impl Read + Send + 'static) -> Receiver<String> {
+    let (sender, text) = mpsc::sync_channel(1);
     thread::spawn(move || {
         let mut bytes = Vec::new();
         stream.read_to_end(&mut bytes).expect("a pipe can be read");
-        String::from_utf8(bytes).expect("the output is text")
-    })
+        // The test may have dropped the command.
+        let _ = sender.send(String::from_utf8(bytes).expect("the output is text"));
+    });
+    text
 }
 
 /// The command `telegraft` with these arguments.

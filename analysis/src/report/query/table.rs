@@ -370,16 +370,11 @@ fn ratio_note(selection: &Selection<'_>, reference: &str, shown: &[&Dimension]) 
     let note = Text::plain(format!(
         "{baseline}. A ratio that is estimated from trials can differ from the quotient of its cells."
     ));
-    let baseline = format!("{baseline}, and can differ from the cells' quotient.");
+    let printed = format!("{baseline}, and can differ from the quotient of the cells.");
     let facts = selection.shown(&selection.rows, &[], shown).rows;
     let directories = distinct(facts.iter().map(|row| row.id.0));
     let unpaired = (directories.len() > 1).then(|| UNPAIRED.to_owned());
-    note.printed_as(
-        [baseline]
-            .into_iter()
-            .chain(unpaired)
-            .map(ShortNote::Caveat),
-    )
+    note.printed_as([printed].into_iter().chain(unpaired).map(ShortNote::Caveat))
 }
 
 /// Reduces a file name to what the names of LaTeX labels and macros can have.
